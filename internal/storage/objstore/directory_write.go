@@ -31,17 +31,25 @@ func (d *directory) Put(ctx context.Context, key string, body io.Reader, size in
 	if err != nil {
 		return err
 	}
-	// Pass the body through a pipe. The goroutine that writes the file may still run after Put
-	// returns, so it must not read from body itself.
+	put := func(content io.Reader) error {
+		if err := d.prepareRoot(); err != nil {
+			return err
+		}
+		return d.write(ctx, path, content)
+	}
+	// The goroutine that writes the file may still run after Put returns, and must not read from
+	// body then. A body in memory is lent to it, which saves a copy. Any other may hang in a read,
+	// so it is passed through a pipe.
+	if loan, isInMemory := Lend(body, size); isInMemory {
+		defer loan.End()
+		return d.explain("writing", key, await(ctx, d.start(ctx, func() error { return put(loan.Reader()) })))
+	}
 	source, sink := io.Pipe()
 	stop := context.AfterFunc(ctx, func() { source.CloseWithError(context.Cause(ctx)) })
 	defer stop()
 	result := d.start(ctx, func() error {
 		defer func() { _ = source.Close() }()
-		if err := d.prepareRoot(); err != nil {
-			return err
-		}
-		return d.write(ctx, path, source)
+		return put(source)
 	})
 	_, err = d.copy(sink, Sized(body, size))
 	sink.CloseWithError(err)

@@ -52,6 +52,10 @@ func (s *store) storageClass(ctx context.Context) string {
 
 func (s *store) put(ctx context.Context, key string, body io.Reader, size int64) error {
 	options := minio.PutObjectOptions{StorageClass: s.storageClass(ctx)}
+	if loan, isInMemory := objstore.Lend(body, size); isInMemory && size <= s.o.PartBytes {
+		defer loan.End()
+		return s.putLoan(ctx, key, loan, size, options)
+	}
 	lookAhead := int64(smallBytes)
 	if size >= 0 {
 		lookAhead = min(lookAhead, size+1)
@@ -75,6 +79,22 @@ func (s *store) put(ctx context.Context, key string, body io.Reader, size int64)
 	return s.call(ctx, s.putRequest(key, content, options))
 }
 
+// putLoan stores a body that is in memory already, and fits into one part. It counts as a part like
+// any other, so that the uploads at once have the same limit.
+func (s *store) putLoan(ctx context.Context, key string, loan *objstore.Loan, size int64, options minio.PutObjectOptions) error {
+	if size >= smallBytes {
+		if err := acquire(ctx, s.parts); err != nil {
+			return err
+		}
+		defer func() { <-s.parts }()
+	}
+	sum := md5.New()
+	if _, err := io.Copy(sum, loan.Reader()); err != nil {
+		return err
+	}
+	return s.call(ctx, s.putRequestFrom(key, loan, size, base64.StdEncoding.EncodeToString(sum.Sum(nil)), options))
+}
+
 // readPart acquires a slot in s.parts, and reads the next part. On success the caller must release
 // the slot. If the read hangs, the slot is released when ctx ends, so that other uploads can
 // continue.
@@ -95,11 +115,14 @@ func (s *store) readPart(ctx context.Context, source *partReader) (content []byt
 
 // putRequest returns a request that stores an object with a single PUT.
 func (s *store) putRequest(key string, content []byte, options minio.PutObjectOptions) request {
+	return s.putRequestFrom(key, bytes.NewReader(content), int64(len(content)), md5Of(content), options)
+}
+
+func (s *store) putRequestFrom(key string, content io.ReaderAt, size int64, sum string, options minio.PutObjectOptions) request {
 	// The signed Content-MD5 header already protects the content, so skip the SHA-256.
 	options.DisableContentSha256 = true
-	sum := md5Of(content)
 	return func(ctx context.Context, c *client) error {
-		stored, err := c.PutObject(ctx, s.o.Bucket, key, bytes.NewReader(content), int64(len(content)), sum, "", options)
+		stored, err := c.PutObject(ctx, s.o.Bucket, key, io.NewSectionReader(content, 0, size), size, sum, "", options)
 		if err == nil && stored.ETag == "" {
 			return errNoETag
 		}
