@@ -18,6 +18,10 @@ import (
 const (
 	// PieceBytes is the usual size of a full piece. One large batch may make a piece larger.
 	PieceBytes = 8 << 20
+	// SmallPieceBytes is the size up to which a piece costs a wait for the store rather than
+	// memory. SmallPerFull such pieces are on their way for each full one.
+	SmallPieceBytes = 256 << 10
+	SmallPerFull    = 4
 	// maxPieceBytes limits the memory that a key can make a reader take.
 	maxPieceBytes = 1 << 30
 )

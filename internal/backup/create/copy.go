@@ -1,6 +1,7 @@
 package create
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -23,12 +24,14 @@ type Copier struct {
 	// buffers has an entry for each piece that may be in memory. A piece takes it before the first
 	// fetch, and returns it after the upload.
 	buffers chan *archive.Buffer
-	written atomic.Int64
+	// smallBuffers has the entries that small pieces take in exchange for their uploads.
+	smallBuffers chan *archive.Buffer
+	written      atomic.Int64
 }
 
-// NewCopier returns a Copier that works on this many pieces at once.
+// NewCopier returns a Copier that works on this many full pieces at once.
 func NewCopier(client admin.Client, a *archive.Archive, pieces int) *Copier {
-	return &Copier{client: client, archive: a, buffers: archive.NewBuffers(pieces)}
+	return &Copier{client: client, archive: a, buffers: archive.NewBuffers(pieces), smallBuffers: archive.NewBuffers(pieces * archive.SmallPerFull)}
 }
 
 // WrittenBytes returns the size of all pieces that c has stored.
@@ -37,7 +40,7 @@ func (c *Copier) WrittenBytes() int64 { return c.written.Load() }
 // Copy carries out jobs, and returns their results in the same order.
 func (c *Copier) Copy(ctx context.Context, jobs []Job) ([]Result, error) {
 	results := make([]Result, len(jobs))
-	err := inventory.InParallel(ctx, len(jobs), cap(c.buffers), func(ctx context.Context, i int) (err error) {
+	err := inventory.InParallel(ctx, len(jobs), cap(c.smallBuffers), func(ctx context.Context, i int) (err error) {
 		results[i], err = c.copyLog(ctx, jobs[i])
 		if err != nil {
 			return fmt.Errorf("cannot copy %s: %w", jobs[i].Chain.Log, err)
@@ -137,9 +140,20 @@ func (l *logCopy) copyPiece(ctx context.Context, wanted archive.Range) (end int6
 		return 0, err
 	}
 	l.result.HasGaps = l.result.HasGaps || piece.hasGaps
+	pool := l.buffers
+	if len(piece.batches) <= archive.SmallPieceBytes {
+		select {
+		case small := <-l.smallBuffers:
+			// The batches may be a part of a large answer, which must not stay in memory.
+			piece.batches = bytes.Clone(piece.batches)
+			l.buffers <- buffer
+			buffer, pool = small, l.smallBuffers
+		default:
+		}
+	}
 	chain := l.job.Chain
 	l.uploads.Go(func() {
-		defer func() { l.buffers <- buffer }()
+		defer func() { pool <- buffer }()
 		sizeBytes, err := l.archive.Put(ctx, chain, piece.Piece, piece.batches, buffer)
 		if err != nil {
 			l.fail(err)

@@ -17,8 +17,18 @@ import (
 	"gregor/internal/tiered/inventory"
 )
 
-// piecesAtOnce limits the pieces in memory, and the partitions that are filled side by side.
+// piecesAtOnce limits the full pieces in memory.
 const piecesAtOnce = 8
+
+// buffers limits the pieces in memory.
+type buffers struct{ full, small chan *archive.Buffer }
+
+func (b buffers) poolFor(piece archive.Piece) chan *archive.Buffer {
+	if piece.SizeBytes <= archive.SmallPieceBytes {
+		return b.small
+	}
+	return b.full
+}
 
 // filler fills one partition.
 type filler struct {
@@ -26,7 +36,7 @@ type filler struct {
 	topic    *Topic
 	index    int32
 	log      archive.Partition
-	buffers  chan *archive.Buffer
+	buffers  buffers
 	progress *atomic.Int64
 
 	leader int32 // leader is -1 while it is unknown.
@@ -35,7 +45,7 @@ type filler struct {
 
 // fill appends the records of topics. A topic with a lost object gets a failure.
 func (p *Plan) fill(ctx context.Context, topics []*Topic, progress *atomic.Int64) error {
-	buffers := archive.NewBuffers(piecesAtOnce)
+	buffers := buffers{full: archive.NewBuffers(piecesAtOnce), small: archive.NewBuffers(piecesAtOnce * archive.SmallPerFull)}
 	var fillers []*filler
 	for _, t := range topics {
 		for i, log := range t.saved.Logs {
@@ -55,7 +65,7 @@ func (p *Plan) fill(ctx context.Context, topics []*Topic, progress *atomic.Int64
 		}
 	}
 	var mu sync.Mutex
-	return inventory.InParallel(ctx, len(fillers), piecesAtOnce, func(ctx context.Context, i int) error {
+	return inventory.InParallel(ctx, len(fillers), cap(buffers.small), func(ctx context.Context, i int) error {
 		f := fillers[i]
 		err := f.fill(ctx)
 		if archive.IsLost(err) {
@@ -96,6 +106,7 @@ func (f *filler) fill(ctx context.Context) error {
 
 // download is a piece on its way into memory.
 type download struct {
+	pool    chan *archive.Buffer
 	buffer  *archive.Buffer
 	done    chan struct{}
 	batches []byte
@@ -109,7 +120,7 @@ type download struct {
 func (f *filler) appendPieces(ctx context.Context) (err error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	downloads := make(chan *download, cap(f.buffers))
+	downloads := make(chan *download, piecesAtOnce)
 	go f.startDownloads(ctx, f.end, downloads)
 	for d := range downloads {
 		<-d.done
@@ -124,7 +135,7 @@ func (f *filler) appendPieces(ctx context.Context) (err error) {
 			// A request that was given up may still be read from the buffer.
 			d.buffer = &archive.Buffer{}
 		}
-		f.buffers <- d.buffer
+		d.pool <- d.buffer
 	}
 	if err == nil {
 		return ctx.Err()
@@ -140,9 +151,9 @@ func (f *filler) startDownloads(ctx context.Context, from int64, downloads chan<
 			f.progress.Add(piece.SizeBytes)
 			continue
 		}
-		d := &download{done: make(chan struct{})}
+		d := &download{pool: f.buffers.poolFor(piece), done: make(chan struct{})}
 		select {
-		case d.buffer = <-f.buffers:
+		case d.buffer = <-d.pool:
 		case <-ctx.Done():
 			return
 		}
