@@ -137,7 +137,8 @@ func (b *bucket) environment() []string { return b.server.Env() }
 
 // upload sends a file in one request, and computes no checksum.
 func (b *bucket) upload(ctx context.Context, file, key string) error {
-	_, err := b.client.FPutObject(ctx, b.server.Bucket, key, file, minio.PutObjectOptions{DisableMultipart: true, DisableContentSha256: true})
+	options := minio.PutObjectOptions{DisableMultipart: true, DisableContentSha256: true}
+	_, err := b.client.FPutObject(ctx, b.server.Bucket, key, file, options)
 	return err
 }
 

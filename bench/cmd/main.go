@@ -157,7 +157,8 @@ func (c *command) report(outcomes []harness.Outcome) (harness.Report, error) {
 			return r, err
 		}
 		var names []string
-		for _, one := range slices.Concat(cases.All(), distant.Goals(distant.Default).Cases(), mirror.Suite{}.Cases(), backup.Suite{}.Cases()) {
+		suites := slices.Concat(distant.Goals(distant.Default).Cases(), mirror.Suite{}.Cases(), backup.Suite{}.Cases())
+		for _, one := range slices.Concat(cases.All(), suites) {
 			names = append(names, one.Name)
 		}
 		if len(outcomes) == 0 {

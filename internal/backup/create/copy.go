@@ -31,7 +31,10 @@ type Copier struct {
 
 // NewCopier returns a Copier that works on this many full pieces at once.
 func NewCopier(client admin.Client, a *archive.Archive, pieces int) *Copier {
-	return &Copier{client: client, archive: a, buffers: archive.NewBuffers(pieces), smallBuffers: archive.NewBuffers(pieces * archive.SmallPerFull)}
+	return &Copier{
+		client: client, archive: a,
+		buffers: archive.NewBuffers(pieces), smallBuffers: archive.NewBuffers(pieces * archive.SmallPerFull),
+	}
 }
 
 // WrittenBytes returns the size of all pieces that c has stored.
