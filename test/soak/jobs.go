@@ -62,6 +62,12 @@ var healthyJob = job{
 	command: "go test ./test/features/monitoring -count=1 -timeout 40m -run TestAHealthyCluster -healthy-for 20m",
 }
 
+// backupJob destroys a cluster, and restores it from its backup. It needs both Java and SeaweedFS.
+var backupJob = job{
+	name: "backup-drill", kind: "interop",
+	command: "GREGOR_INTEROP=1 GREGOR_S3=1 go test ./test/interop -vet=off -count=1 -v -timeout 15m -run TestBackupDrill",
+}
+
 // ecosystemJob returns the job that tests one program in test/interop/ecosystem.
 func ecosystemJob(program string) job {
 	command := "go test ./test/interop/ecosystem -count=1 -v -timeout 30m -run Test" + program
@@ -106,7 +112,7 @@ func findJobs(root string) ([]job, error) {
 		}
 		return nil
 	})
-	jobs := slices.Concat(suites, ecosystemJobs, []job{healthyJob})
+	jobs := slices.Concat(suites, ecosystemJobs, []job{healthyJob, backupJob})
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		jobs = append(jobs, found[name])
 	}

@@ -1,3 +1,6 @@
+import java.io.StringReader;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Locale;
@@ -17,12 +20,15 @@ import org.apache.kafka.streams.state.Stores;
 /**
  * Kafka Streams' word count with exactly_once_v2: WordCount BROKERS IN OUT STATE_DIR PROTOCOL. Every count of a word goes to OUT, since
  * nothing is cached. Prints "running" when it works, and ends with standard input. With an application id as a sixth argument, it keeps
- * the counts in RocksDB, so that the state directory outlasts the process.
+ * the counts in RocksDB, so that the state directory outlasts the process. A seventh argument is a properties file with a login.
  */
 public final class WordCount {
     public static void main(String[] args) throws Exception {
         boolean isPersistent = args.length > 5;
         Properties p = new Properties();
+        if (args.length > 6) {
+            p.load(new StringReader(Files.readString(Path.of(args[6]))));
+        }
         p.put(StreamsConfig.APPLICATION_ID_CONFIG, isPersistent ? args[5] : "word-count");
         p.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, args[0]);
         p.put(StreamsConfig.STATE_DIR_CONFIG, args[3]);
