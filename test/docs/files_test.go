@@ -25,7 +25,7 @@ var (
 // notFiles lists string literals that look like the names of gregor's files, but name a client or a
 // temporary directory.
 var notFiles = []string{
-	"gregor-console", "gregor-decommission", "gregor-doctor", "gregor-forwarder", "gregor-mirror-", "gregor-node",
+	".gregor-", "gregor-console", "gregor-decommission", "gregor-doctor", "gregor-forwarder", "gregor-mirror-", "gregor-node",
 	"gregor-recover", "gregor-registry", "gregor-tutorial", "gregor-tutorial-", "gregor-up",
 }
 

@@ -106,7 +106,7 @@ func (r *run) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	r.cluster = archive.ClusterWord(cluster.ID)
-	r.schemasTopic = r.Client.SchemasTopic(ctx)
+	r.schemasTopic, _ = r.Client.OwnTopics(ctx)
 	versions, err := request.APIVersions(ctx, r.Client.To(admin.AnyBroker), "gregor", "backup", request.Answer)
 	if err != nil {
 		return err

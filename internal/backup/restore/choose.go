@@ -66,12 +66,11 @@ func (p *Plan) candidates(ctx context.Context, target *target, matches func(stri
 				backup.TimeText(oldest))
 		}
 	}
-	schemasTopic := p.o.Client.SchemasTopic(ctx)
 	isBegun := func(e archive.Entry) bool {
 		for name, r := range target.restores {
 			isSelected := name == p.o.As || p.o.As == "" && matches(name)
 			// The schemas are opened before any other topic is created.
-			isUnfinished := r.State != backupwire.Open || len(target.restores) == 1 && name == schemasTopic && p.o.Topics == ""
+			isUnfinished := r.State != backupwire.Open || len(target.restores) == 1 && name == target.schemasTopic && p.o.Topics == ""
 			if isSelected && isUnfinished && strings.HasPrefix(r.Label, e.Checksum) {
 				return true
 			}

@@ -63,8 +63,8 @@ func (p *Plan) isWholeCluster(target *target) bool {
 		return false
 	}
 	for name := range target.Topics {
-		isOther := target.restores[name].State == "" && name != p.generation.SchemasTopic && !ident.IsOfBrokers(name)
-		if isOther && p.generation.Selection != "" {
+		isOwn := name == target.schemasTopic || name == target.auditTopic || ident.IsOfBrokers(name)
+		if !isOwn && target.restores[name].State == "" && p.generation.Selection != "" {
 			return false
 		}
 	}

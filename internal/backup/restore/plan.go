@@ -100,6 +100,7 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	cluster.schemasTopic, cluster.auditTopic = o.Client.OwnTopics(ctx)
 	p := &Plan{o: o, Topics: []*Topic{}, Notes: []string{}, Obstacles: []string{}}
 	if p.generation, err = p.choose(ctx, cluster, matches); err != nil {
 		return nil, err
@@ -132,6 +133,10 @@ func (p *Plan) planTopics(target *target, matches func(string) bool) error {
 	var taken []string
 	for _, saved := range selected {
 		t := p.newTopic(saved, target)
+		if t.Name == target.auditTopic && p.o.Topics == "" {
+			p.note("Topic %s is left out, because the cluster writes its own audit log there. Restore it with --topics and --as.", t.Name)
+			continue
+		}
 		if t.State == "" && target.Topics[t.Name] != nil {
 			taken = append(taken, t.Name)
 			continue

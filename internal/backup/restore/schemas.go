@@ -23,7 +23,7 @@ func (p *Plan) planSchemas(ctx context.Context, target *target) error {
 	saved := g.Topics[at]
 	t := p.newTopic(saved, target)
 	existing := target.Topics[t.Name]
-	switch own := p.o.Client.SchemasTopic(ctx); {
+	switch own := target.schemasTopic; {
 	case t.State != "":
 	case target.isOriginal(saved):
 		return nil

@@ -18,6 +18,8 @@ import (
 type target struct {
 	*admin.Cluster
 	restores map[string]backupwire.Restore // by topic
+
+	schemasTopic, auditTopic string
 }
 
 func readTarget(ctx context.Context, client admin.Client) (*target, error) {

@@ -114,11 +114,11 @@ func (c Client) BrokerSettings(ctx context.Context) (settings map[string]string,
 	return nil, nil, err
 }
 
-// SchemasTopic returns the topic in which the brokers look for schemas. If they do not tell, it
-// returns the default.
-func (c Client) SchemasTopic(ctx context.Context) string {
+// OwnTopics returns the topics of the schema registry and of the audit log. If the brokers do not
+// tell them, it returns the defaults.
+func (c Client) OwnTopics(ctx context.Context) (schemas, audit string) {
 	settings, _, _ := c.BrokerSettings(ctx)
-	return cmp.Or(settings["schema.registry.topic"], backup.DefaultSchemasTopic)
+	return cmp.Or(settings["schema.registry.topic"], backup.DefaultSchemasTopic), settings["audit.log.topic"]
 }
 
 func isDefault(s kmsg.DescribeConfigsResponseResourceConfig) bool {

@@ -46,7 +46,7 @@ func TestSettingsSelectTheStoreAndItsPrefix(t *testing.T) {
 		aivenOnS3 + bucketKey + "=b " + prefixKey + "=x-":                   {bucket: "b", prefix: "x-"},
 		aiven + backendKey + "=" + directoryBackend + " " + rootKey + "=/r": {directory: "/r"},
 	} {
-		got, err := locate(parse(t, lines))
+		got, err := locate(parse(t, lines), "")
 		if err != nil || got != want {
 			t.Errorf("%s: got %+v, %v; want %+v", lines, got, err, want)
 		}

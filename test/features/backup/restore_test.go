@@ -295,3 +295,17 @@ func TestATieredTopicOutlastsItsSegments(t *testing.T) {
 	source.await("get-offsets --topic again --time earliest-local", "again:0:5")
 	source.wantRecords("again", strings.Join(want, " "))
 }
+
+func TestTheAuditLogOfTheNewClusterIsNoObstacle(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t, "audit.log.topic=audit"), start(t, "audit.log.topic=audit"), newStore(t)
+	source.run("topics --create --topic orders")
+	target.run("topics --create --topic early")
+	for _, c := range []*cluster{source, target} {
+		c.await("consume audit", "CreateTopics")
+	}
+	source.backUp(s)
+	target.restore(s, "", "Topic audit is left out", "Restored 1 topic.")
+	target.restore(s, "--topics audit --as old-audit")
+	target.run("consume old-audit", "orders")
+}
