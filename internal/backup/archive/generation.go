@@ -27,6 +27,9 @@ type Generation struct {
 	// Key is the fingerprint of the key pair that encrypts all pieces and the secrets, or "".
 	Key string `json:"key,omitempty"`
 
+	// RestoredFrom has the checksums of the generations from which the cluster has topics.
+	RestoredFrom []string `json:"restoredFrom,omitempty"`
+
 	// Description has all but the topics.
 	Description spec.Cluster `json:"description"`
 	Topics      []*Topic     `json:"topics"`

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/backup/archive"
+	"gregor/internal/mirror/copier"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/inventory"
@@ -27,6 +28,7 @@ type Copier struct {
 	// smallBuffers has the entries that small pieces take in exchange for their uploads.
 	smallBuffers chan *archive.Buffer
 	written      atomic.Int64
+	fetchSize    copier.SharedSize
 }
 
 // NewCopier returns a Copier that works on this many full pieces at once.
@@ -72,7 +74,7 @@ type logCopy struct {
 func (c *Copier) copyLog(ctx context.Context, job Job) (Result, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	l := &logCopy{Copier: c, job: job, reader: newReader(c.client, job), fail: fail}
+	l := &logCopy{Copier: c, job: job, reader: newReader(c.client, &c.fetchSize, job), fail: fail}
 	l.result.Start = job.Wanted.From
 	err := l.copyHoles(ctx)
 	if errors.Is(err, errLacksTombstones) {
@@ -95,19 +97,22 @@ func (c *Copier) copyLog(ctx context.Context, job Job) (Result, error) {
 }
 
 func (l *logCopy) copyHoles(ctx context.Context) error {
-	if l.job.Last != nil {
-		continues, err := l.reader.continues(ctx, *l.job.Last)
+	for _, piece := range l.job.Checks {
+		continues, err := l.reader.continues(ctx, piece)
 		if err != nil {
 			return err
 		}
 		if !continues {
 			l.job.beginChain()
+			break
 		}
 	}
 	for _, hole := range l.job.Holes {
 		l.reader.lastEpoch = request.NoEpoch
-		if last := l.job.Last; last != nil && last.To == hole.From {
-			l.reader.lastEpoch = last.LastEpoch
+		for _, piece := range l.job.Checks {
+			if piece.To == hole.From {
+				l.reader.lastEpoch = piece.LastEpoch
+			}
 		}
 		for from := hole.From; max(from, l.result.Start) < hole.To; {
 			var err error

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -43,6 +44,20 @@ type cut struct {
 // takeCut returns the best cut that it finds in a few seconds. A cluster without busy transactions
 // needs one attempt, and no hold.
 func (r *run) takeCut(ctx context.Context) (*cut, error) {
+	// The starts are read first, so that the copy notices each record that is deleted after the
+	// cut.
+	starts := offsets{}
+	err := request.Retry(ctx, admin.RetryTimeout, func() error {
+		view, err := r.describeAll(ctx)
+		if err != nil {
+			return err
+		}
+		r.keepSelected(view)
+		return r.listOffsets(ctx, view, starts, request.Earliest, func(string) bool { return true })
+	})
+	if err != nil {
+		return nil, err
+	}
 	best, err := r.attemptCut(ctx, nil)
 	if err == nil && !best.isExact {
 		best, err = r.improveCut(ctx, best)
@@ -50,16 +65,14 @@ func (r *run) takeCut(ctx context.Context) (*cut, error) {
 	if err != nil {
 		return nil, err
 	}
-	best.starts = offsets{}
-	err = request.Retry(ctx, admin.RetryTimeout, func() error {
-		view, err := r.describeAll(ctx)
-		if err != nil {
-			return err
-		}
-		// A topic that was deleted meanwhile spoils the round later.
-		return r.listOffsets(ctx, view, best.starts, request.Earliest, func(topic string) bool { return best.view.Topics[topic] != nil })
+	best.starts = starts
+	return best, nil
+}
+
+func (r *run) keepSelected(view *source.View) {
+	maps.DeleteFunc(view.Topics, func(name string, t *source.Topic) bool {
+		return t.IsInternal || !r.selects(name) || errors.Is(t.Err, kerr.UnknownTopicOrPartition)
 	})
-	return best, err
 }
 
 func (r *run) improveCut(ctx context.Context, first *cut) (best *cut, _ error) {
@@ -161,11 +174,7 @@ func (r *run) describeAll(ctx context.Context) (*source.View, error) {
 // groups. Only its usual names tell it from other topics. A schema is registered before a record
 // uses it, so the schemas are read last.
 func (r *run) readEnds(ctx context.Context, c *cut) error {
-	for name, t := range c.view.Topics {
-		if t.IsInternal || !r.selects(name) || errors.Is(t.Err, kerr.UnknownTopicOrPartition) {
-			delete(c.view.Topics, name)
-		}
-	}
+	r.keepSelected(c.view)
 	turnOf := func(topic string) int {
 		switch {
 		case topic == r.schemasTopic:

@@ -31,6 +31,7 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 		ClusterID: c.view.ClusterID, At: c.at, Selection: r.Topics, SchemasTopic: r.schemasTopic, Description: reading.Cluster,
 	}
 	g.Description.Topics = nil
+	g.RestoredFrom = r.restoredFrom
 	for _, m := range reading.Missing {
 		switch {
 		case m.Topic != "" && r.matches(m.Topic):
@@ -59,6 +60,10 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 		g.SetInherited(saved, reading.Inherited[name])
 		g.Topics = append(g.Topics, saved)
 	}
+	if r.Topics != "" && spoiled == nil && !slices.ContainsFunc(g.Topics, func(t *archive.Topic) bool { return r.matches(t.Name) }) {
+		return nil, nil, fmt.Errorf("no topic matches %q, so nothing was saved. The expression must match a whole name; "+
+			"separate several names with |", r.Topics)
+	}
 	if slices.ContainsFunc(reading.Missing, func(m spec.Missing) bool { return m.Part == string(spec.Users) }) {
 		// The permission that lists the users also lists all groups.
 		g.Missing = append(g.Missing, "The backup lacks any groups that are hidden from the user: the user needs Describe on the cluster.")
@@ -81,7 +86,7 @@ func (c *cut) topic(described spec.Topic) *archive.Topic {
 	t.Partitions = listed.Partitions
 	for i, leader := range listed.Leaders {
 		p := ident.TopicPartition{Topic: t.Name, Partition: int32(i)}
-		// The start was read later, and may have passed the end.
+		// The start is that of another topic if this one was created again a moment ago.
 		t.Logs = append(t.Logs, archive.Partition{Start: min(c.starts[p], c.ends[p]), End: c.ends[p], LeaderEpoch: leader.Epoch})
 	}
 	return t

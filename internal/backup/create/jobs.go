@@ -31,8 +31,8 @@ type Job struct {
 	// lacks.
 	Wanted archive.Range
 	Holes  []archive.Range
-	// Last is the piece that the log must still continue, or nil.
-	Last *archive.Piece `json:",omitempty"`
+	// Checks has the pieces that the log must still continue.
+	Checks []archive.Piece `json:",omitempty"`
 	// TombstonesUntil is the time up to which the log has all tombstones and markers that the chain
 	// lacks. It is zero for a new chain.
 	TombstonesUntil time.Time `json:",omitzero"`
@@ -44,7 +44,7 @@ type Job struct {
 func (j *Job) beginChain() {
 	j.Chain.Number++
 	j.Holes = []archive.Range{j.Wanted}
-	j.Last = nil
+	j.Checks = nil
 	j.TombstonesUntil = time.Time{}
 }
 
@@ -86,9 +86,10 @@ type earlier struct {
 func (r *run) planJobs(ctx context.Context, g *archive.Generation, c *cut, s *stock) (jobs []Job, places []*archive.Partition) {
 	before := earlierOf(r.previous)
 	sizes := r.sizesOfLargeChains(ctx, g, c, s)
-	// Compacted logs come first, because they change while they wait.
+	// Some logs lose records while they wait: compacted ones, and those that Kafka Streams purges.
+	isUrgent := func(t *archive.Topic) bool { return isCompacted(g, t) || strings.HasSuffix(t.Name, "-repartition") }
 	topics := slices.Clone(g.Topics)
-	slices.SortStableFunc(topics, func(a, b *archive.Topic) int { return lists.FalseFirst(isCompacted(g, b), isCompacted(g, a)) })
+	slices.SortStableFunc(topics, func(a, b *archive.Topic) int { return lists.FalseFirst(isUrgent(b), isUrgent(a)) })
 	for _, t := range topics {
 		for i := range t.Logs {
 			p := &t.Logs[i]
@@ -100,6 +101,11 @@ func (r *run) planJobs(ctx context.Context, g *archive.Generation, c *cut, s *st
 			log := job.Chain.Log
 			isNeeded := job.plan(s.chains[log], before[log], tombstonesMs(g, t), sizes[log])
 			p.Chain = job.Chain.Number
+			if have := s.chains[log]; have != nil {
+				for _, doubted := range have.doubted {
+					r.checked[doubted] = true
+				}
+			}
 			if isNeeded {
 				jobs = append(jobs, job)
 				places = append(places, p)
@@ -134,14 +140,11 @@ func (j *Job) plan(have *chain, was *earlier, tombstonesMs, logBytes int64) bool
 	// To fill a hole with what compaction has left would make older generations look complete.
 	hasLostPieces := j.IsCompacted && isContinued && len(j.Holes) > 0 && j.Holes[0].From < was.End
 	isBloated := logBytes > 0 && have.sizeBytes/bloatFactor >= logBytes
-	switch {
-	case hasLostPieces, isBloated, have.hasOtherKey:
+	if hasLostPieces || isBloated || have.hasOtherKey {
 		j.beginChain()
-		return j.Wanted.From < j.Wanted.To
-	case len(j.Holes) == 0 && isContinued && was.End == j.Wanted.To && was.LeaderEpoch == j.LeaderEpoch:
-		return false
-	case have.last.To > j.Wanted.From:
-		j.Last = &have.last
+	} else {
+		// Even the same end and the same epoch do not prove that an idle log is the same.
+		j.Checks = lists.Filter(append(slices.Clone(have.doubted), have.last), func(p archive.Piece) bool { return p.To > j.Wanted.From })
 	}
 	return j.Wanted.From < j.Wanted.To
 }

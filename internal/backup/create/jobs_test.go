@@ -2,6 +2,7 @@ package create
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -24,12 +25,10 @@ func TestAJobCopiesWhatTheChainLacks(t *testing.T) {
 		logBytes int64
 		want     string
 	}{
-		"the first run":      {want: "chain 0 [{10 30}]"},
-		"new records":        {have: chainOf(0, 20), was: savedUpTo(20), want: "chain 0 [{20 30}] after a check"},
-		"an interrupted run": {have: chainOf(10, 15, 20, 25), want: "chain 0 [{15 20} {25 30}] after a check"},
-		"an idle log":        {have: chainOf(0, 30), was: savedUpTo(30), want: "nothing"},
-		"an idle log's new leader": {job: Job{LeaderEpoch: 1}, have: chainOf(0, 30), was: savedUpTo(30),
-			want: "chain 0 [] after a check"},
+		"the first run":             {want: "chain 0 [{10 30}]"},
+		"new records":               {have: chainOf(0, 20), was: savedUpTo(20), want: "chain 0 [{20 30}] after a check"},
+		"an interrupted run":        {have: chainOf(10, 15, 20, 25), want: "chain 0 [{15 20} {25 30}] after a check"},
+		"an idle log":               {have: chainOf(0, 30), was: savedUpTo(30), want: "chain 0 [] after a check"},
 		"a log that has shrunk":     {have: chainOf(0, 40), was: savedUpTo(40), want: "chain 0 [] after a check"},
 		"retention has passed":      {have: chainOf(0, 5), was: savedUpTo(5), want: "chain 0 [{10 30}]"},
 		"a lost piece":              {have: chainOf(20, 30), was: savedUpTo(30), want: "chain 0 [{10 20}] after a check"},
@@ -45,11 +44,24 @@ func TestAJobCopiesWhatTheChainLacks(t *testing.T) {
 		if c.job.plan(c.have, c.was, 1000, c.logBytes) {
 			got = fmt.Sprint("chain ", c.job.Chain.Number, " ", c.job.Holes)
 		}
-		if c.job.Last != nil {
+		if len(c.job.Checks) > 0 {
 			got += " after a check"
 		}
 		if got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
+	}
+}
+
+func TestPiecesOfTwoRunsAreBothComparedWithTheLog(t *testing.T) {
+	old, rewritten := archive.Piece{Range: archive.Range{To: 20}, LastEpoch: 1}, archive.Piece{Range: archive.Range{To: 25}, LastEpoch: 2}
+	have := sumUp(archive.Listed{Pieces: archive.Pieces{old, rewritten}}, "")
+	if new(run).hasChecked(have) {
+		t.Error("a generation may be written although nobody has looked at the older piece")
+	}
+	job := Job{Wanted: archive.Range{To: 30}}
+	job.plan(have, nil, 0, 0)
+	if !slices.Contains(job.Checks, old) {
+		t.Errorf("the job checks %v, want also the older piece", job.Checks)
 	}
 }

@@ -59,25 +59,31 @@ func checkSameCoordinators(before, after *source.View) error {
 
 // addPositions adds the positions in the generation's topics. A client may commit any number, so
 // each position is moved into the saved range.
-func addPositions(g *archive.Generation, groups []source.Group) {
+//
+// It returns the groups whose next records were deleted between the cut and the copy. Kafka Streams
+// deletes what it has processed, and the output of those records lies behind the cut.
+func (c *cut) addPositions(g *archive.Generation) (overtaken []string) {
 	logs := map[string][]archive.Partition{}
 	for _, t := range g.Topics {
 		logs[t.Name] = t.Logs
 	}
 	var denied []string
-	for _, group := range groups {
+	for _, group := range c.groups {
 		if group.Err != nil {
 			denied = append(denied, fmt.Sprintf("%q", group.Name))
 		}
 		saved := archive.Group{Name: group.Name, IsShare: group.IsShare}
 		slices.SortFunc(group.Offsets, func(a, b source.Commit) int { return a.Compare(b.TopicPartition) })
-		for _, c := range group.Offsets {
-			if c.Partition < 0 || int(c.Partition) >= len(logs[c.Topic]) {
+		for _, at := range group.Offsets {
+			if at.Partition < 0 || int(at.Partition) >= len(logs[at.Topic]) {
 				continue
 			}
-			log := logs[c.Topic][c.Partition]
+			log := logs[at.Topic][at.Partition]
+			if at.Offset >= c.starts[at.TopicPartition] && at.Offset < log.Start {
+				overtaken = append(overtaken, fmt.Sprintf("%q", group.Name))
+			}
 			saved.Positions = append(saved.Positions, archive.Position{
-				Topic: c.Topic, Partition: c.Partition, Offset: min(max(c.Offset, log.Start), log.End), Metadata: []byte(c.Metadata),
+				Topic: at.Topic, Partition: at.Partition, Offset: min(max(at.Offset, log.Start), log.End), Metadata: []byte(at.Metadata),
 			})
 		}
 		if len(saved.Positions) > 0 {
@@ -90,4 +96,5 @@ func addPositions(g *archive.Generation, groups []source.Group) {
 		g.Missing = append(g.Missing, fmt.Sprintf("The offsets of %s are missing, because the user needs Describe on the group.",
 			words.SomeNamed("group", denied, shownNames)))
 	}
+	return slices.Compact(overtaken)
 }

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"time"
 
 	"gregor/internal/backup/archive"
+	"gregor/internal/mirror/copier"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 	"gregor/internal/protocol/request"
@@ -18,6 +20,8 @@ import (
 const (
 	// fullBytes is the size from which a piece is not worth another fetch.
 	fullBytes = archive.PieceBytes * 3 / 4
+	// longestPiece lets a run on a slow link store something before it is interrupted.
+	longestPiece = 30 * time.Second
 	// fetchWaitMs matters only for a new leader that does not show all committed records yet.
 	fetchWaitMs = 500
 )
@@ -34,6 +38,7 @@ func (d deletedUpTo) Error() string { return fmt.Sprintf("the log now starts at 
 // with markers and aborted records.
 type reader struct {
 	client admin.Client
+	size   *copier.SharedSize
 	job    Job
 	leader int32 // leader is -1 after a failure.
 	// lastEpoch is the leader epoch of the batch before the next one. With it the leader checks
@@ -43,8 +48,8 @@ type reader struct {
 	epochs    map[int64]int16 // the epoch of each open transaction of those producers
 }
 
-func newReader(client admin.Client, job Job) *reader {
-	return &reader{client: client, job: job, leader: job.Leader, producers: map[int64]Producer{}, epochs: map[int64]int16{}}
+func newReader(client admin.Client, size *copier.SharedSize, job Job) *reader {
+	return &reader{client: client, size: size, job: job, leader: job.Leader, producers: map[int64]Producer{}, epochs: map[int64]int16{}}
 }
 
 // piece is a piece that is not stored yet.
@@ -57,7 +62,8 @@ type piece struct {
 // read returns the piece at the beginning of a range.
 func (r *reader) read(ctx context.Context, wanted archive.Range) (piece, error) {
 	p := piece{Piece: archive.Piece{Range: archive.Range{From: wanted.From, To: wanted.From}, LastEpoch: request.NoEpoch}}
-	for p.To < wanted.To && len(p.batches) < fullBytes {
+	began := time.Now()
+	for p.To < wanted.To && len(p.batches) < fullBytes && (p.To == p.From || time.Since(began) < longestPiece) {
 		fetched, err := r.fetch(ctx, p.To, archive.PieceBytes-len(p.batches))
 		if err != nil {
 			return p, err
@@ -173,7 +179,8 @@ func (r *reader) continues(ctx context.Context, last archive.Piece) (bool, error
 	case b.BaseOffset() >= last.To:
 		return true, nil
 	}
-	return b.NextOffset() == last.To && b.LeaderEpoch() == last.LastEpoch && (r.job.IsCompacted || b.CRC() == last.LastCRC), nil
+	isCleaned := b.NumRecords() <= b.LastOffsetDelta() || b.HasDeleteHorizon()
+	return b.NextOffset() == last.To && b.LeaderEpoch() == last.LastEpoch && (isCleaned || b.CRC() == last.LastCRC), nil
 }
 
 // fetch returns batches from an offset on, and at least one. It follows the leader.
@@ -185,13 +192,18 @@ func (r *reader) fetch(ctx context.Context, offset int64, maxBytes int) (batches
 				return err
 			}
 		}
-		from := request.FetchFrom(log.Partition, request.NoEpoch, offset, int32(maxBytes))
+		wantedBytes, began := min(maxBytes, r.size.Bytes()), time.Now()
+		from := request.FetchFrom(log.Partition, request.NoEpoch, offset, int32(wantedBytes))
 		from.LastFetchedEpoch = r.lastEpoch
-		req := request.NewFetch(request.Topic{Name: log.Topic, ID: ident.UUID(log.TopicID)}, int32(maxBytes), from)
+		req := request.NewFetch(request.Topic{Name: log.Topic, ID: ident.UUID(log.TopicID)}, int32(wantedBytes), from)
 		req.MinBytes = 1
 		req.MaxWaitMillis = fetchWaitMs
 		fetched := request.Fetch(ctx, r.client.To(r.leader), req)[0]
 		batches, err = fetched.Batches, fetched.Err
+		// A quick refusal says nothing about the link, and neither does the check of one batch.
+		if maxBytes > 1 && (err == nil || time.Since(began) > time.Second) {
+			r.size.Note(wantedBytes, len(batches), began)
+		}
 		if errors.Is(err, kerr.OffsetOutOfRange) || err == nil && len(batches) == 0 {
 			err = r.explainNoBatch(ctx, offset)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gregor/internal/backup/archive"
+	"gregor/internal/base/lists"
 	"gregor/internal/base/pattern"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata/backupwire"
@@ -50,13 +51,16 @@ type run struct {
 	restoring []string
 	// hidesTransactions is set for Apache Kafka before 3.0.
 	hidesTransactions bool
-	writtenBytes      int64
-	producers         map[int64]Producer
+	// checked has the doubted pieces that a round has dealt with.
+	checked      map[archive.Piece]bool
+	restoredFrom []string
+	writtenBytes int64
+	producers    map[int64]Producer
 }
 
 // Run makes a backup, and returns its generation.
 func Run(ctx context.Context, o Options) (*archive.Generation, error) {
-	r := &run{Options: o, producers: map[int64]Producer{}}
+	r := &run{Options: o, producers: map[int64]Producer{}, checked: map[archive.Piece]bool{}}
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
 	}
@@ -80,14 +84,12 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 				stock.lost)
 		}
 		switch {
-		case round < maxRounds && (flaws.spoiled != nil || len(flaws.compacted) > 0):
+		case round < maxRounds && (flaws.spoiled != nil || len(flaws.warnings) > 0):
 			continue
 		case flaws.spoiled != nil:
 			return nil, fmt.Errorf("the backup is not complete after %d rounds: %w", round, flaws.spoiled)
-		case len(flaws.compacted) > 0:
-			g.Missing = append(g.Missing, fmt.Sprintf("Keys of %s may be missing, because compaction has kept overtaking the copy. "+
-				"Raise min.compaction.lag.ms.", words.SomeNamed("partition", flaws.compacted, shownNames)))
 		}
+		g.Missing = append(g.Missing, flaws.warnings...)
 		g.WrittenBytes = r.writtenBytes
 		_, err = r.Archive.Write(ctx, g)
 		return g, err
@@ -115,6 +117,7 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	// Only gregor answers, and only to a user who may restore, or describe the cluster's settings.
 	restores, _ := backupwire.Restores(ctx, r.Client.To(admin.AnyBroker))
 	for _, restore := range restores {
+		r.restoredFrom = lists.Distinct(append(r.restoredFrom, archive.GenerationOfLabel(restore.Label)))
 		if restore.State != backupwire.Open && r.selects(restore.Topic) {
 			r.restoring = append(r.restoring, restore.Topic)
 		}
@@ -152,8 +155,9 @@ func (r *run) readPrevious(ctx context.Context) error {
 
 // flaws says why the generation of a round should not be written.
 type flaws struct {
-	spoiled   error
-	compacted []archive.Log // the logs that lacked offsets when they were copied
+	spoiled error
+	// warnings are about what another round would probably mend. The last round only reports them.
+	warnings []string
 }
 
 // round takes a cut, and copies what the archive lacks of it.
@@ -171,7 +175,7 @@ func (r *run) round(ctx context.Context, stock *stock) (g *archive.Generation, f
 	if err != nil {
 		return nil, f, err
 	}
-	var expired []archive.Log
+	var expired, compacted []archive.Log
 	for i, result := range results {
 		log := jobs[i].Chain.Log
 		r.writtenBytes += result.WrittenBytes
@@ -184,7 +188,7 @@ func (r *run) round(ctx context.Context, stock *stock) (g *archive.Generation, f
 			expired = append(expired, log)
 		}
 		if result.HasGaps {
-			f.compacted = append(f.compacted, log)
+			compacted = append(compacted, log)
 		}
 		if result.IsDenied && r.matches(log.Topic) {
 			return nil, f, fmt.Errorf("the user needs Read on topic %s. Grant that, or leave the topic out with --topics", log.Topic)
@@ -199,7 +203,14 @@ func (r *run) round(ctx context.Context, stock *stock) (g *archive.Generation, f
 			words.SomeNamed("partition", expired, shownNames)))
 	}
 	c.judgeTransactions(g, r.producers)
-	addPositions(g, c.groups)
+	if len(compacted) > 0 {
+		f.warnings = append(f.warnings, fmt.Sprintf("Keys of %s may be missing, because compaction has kept overtaking the copy. "+
+			"Raise min.compaction.lag.ms.", words.SomeNamed("partition", compacted, shownNames)))
+	}
+	if overtaken := c.addPositions(g); len(overtaken) > 0 {
+		f.warnings = append(f.warnings, fmt.Sprintf("The cluster has kept deleting records that %s had not processed at the time of "+
+			"the backup. After a restore, their output is missing.", words.SomeNamed("group", overtaken, shownNames)))
+	}
 	if f.spoiled == nil {
 		r.previous = g
 	}

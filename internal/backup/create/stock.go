@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"gregor/internal/backup/archive"
 )
@@ -20,8 +21,11 @@ type stock struct {
 type chain struct {
 	number int32
 	// holes has the offsets that no piece has, also those behind the last piece.
-	holes     []archive.Range
-	last      archive.Piece
+	holes []archive.Range
+	last  archive.Piece
+	// doubted has the pieces that overlap one with another last epoch. Two runs at the same time
+	// may have written them before and after an unclean election.
+	doubted   []archive.Piece
 	sizeBytes int64
 	sinceMs   int64 // when its oldest piece was written
 	// hasOtherKey is set if a piece is not encrypted as new ones are.
@@ -43,6 +47,8 @@ func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, err
 			s.lost = r.Archive.ExplainHole(listed, holes[0])
 		} else if isNeeded && summed.hasOtherKey {
 			s.lost = fmt.Sprintf("objects of %s were written with another key, or without one", listed.Log)
+		} else if isNeeded && !r.hasChecked(summed) {
+			s.lost = fmt.Sprintf("another backup keeps writing objects of %s", listed.Log)
 		}
 		if known := s.chains[listed.Log]; known == nil || known.number < listed.Number {
 			s.chains[listed.Log] = summed
@@ -54,10 +60,19 @@ func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, err
 	return s, nil
 }
 
+// hasChecked reports whether the last round has compared all doubted pieces of a chain with the
+// log.
+func (r *run) hasChecked(c *chain) bool {
+	return !slices.ContainsFunc(c.doubted, func(p archive.Piece) bool { return !r.checked[p] })
+}
+
 func sumUp(listed archive.Listed, key string) *chain {
 	c := &chain{number: listed.Number, sizeBytes: listed.Pieces.SizeBytes(), sinceMs: math.MaxInt64}
 	_, c.holes = listed.Pieces.Cover(archive.Range{To: math.MaxInt64})
 	for _, p := range listed.Pieces {
+		if p.Overlaps(c.last.Range) && p.LastEpoch != c.last.LastEpoch {
+			c.doubted = append(c.doubted, c.last, p)
+		}
 		if p.To > c.last.To {
 			c.last = p
 		}

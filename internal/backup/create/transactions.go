@@ -198,6 +198,10 @@ func (c *cut) judgeTransactions(g *archive.Generation, producers map[int64]Produ
 		g.Missing = append(g.Missing, fmt.Sprintf("The last transactions of %s may be cut, because they ended while the ends of the logs "+
 			"were read.", words.Count(len(cut), "producer")))
 	}
+	if !c.isExact {
+		g.Missing = append(g.Missing, "Transactions have ended while the positions were read. After a restore, applications with "+
+			"exactly-once may process a few records again.")
+	}
 	hidden := 0
 	for id, p := range producers {
 		if _, isKnown := c.after[id]; !isKnown && !cut[id] && p.LastMs >= c.at.Add(-recently).UnixMilli() {
@@ -206,7 +210,7 @@ func (c *cut) judgeTransactions(g *archive.Generation, producers map[int64]Produ
 	}
 	if hidden > 0 {
 		g.Missing = append(g.Missing, fmt.Sprintf("The last transactions of %s may be cut, because no coordinator describes them. "+
-			"The user needs Describe on their transactional ids.", words.Count(hidden, "producer")))
+			"Unless they write to the source of a mirror, grant Describe on their transactional ids.", words.Count(hidden, "producer")))
 	}
 	g.CutProducers = len(cut) + hidden
 	if len(g.LastEpochs) == 0 {

@@ -24,7 +24,7 @@ import (
 
 // planDescription chooses what is restored besides the topics, and counts what the cluster lacks of
 // it.
-func (p *Plan) planDescription(ctx context.Context, target *target) (err error) {
+func (p *Plan) planDescription(ctx context.Context, target *targetCluster) (err error) {
 	saved := p.generation.Description
 	if !p.isWholeCluster(target) {
 		// A user or a permission that was removed since the backup must not come back with a topic.
@@ -33,7 +33,7 @@ func (p *Plan) planDescription(ctx context.Context, target *target) (err error) 
 			return slices.ContainsFunc(groups, func(g archive.Group) bool { return g.Name == described.Name })
 		})
 		if len(saved.ACLs)+len(saved.Users)+len(saved.Quotas) > 0 {
-			p.note("Users, ACLs and quotas are restored only with the whole cluster.")
+			p.note("Users, ACLs and quotas are left out, because the cluster may have removed some on purpose. --with-access adds them.")
 		}
 		return p.addDescription(ctx, false)
 	}
@@ -56,15 +56,19 @@ func (p *Plan) planDescription(ctx context.Context, target *target) (err error) 
 	return p.addDescription(ctx, false)
 }
 
-// isWholeCluster reports whether the restore fills a cluster, rather than bringing single topics
-// back.
-func (p *Plan) isWholeCluster(target *target) bool {
-	if p.o.Topics != "" {
+// isWholeCluster reports whether the restore fills a cluster. It does not if it brings topics back
+// into their own cluster, or if an earlier run has finished. The cluster may be in use then.
+func (p *Plan) isWholeCluster(target *targetCluster) bool {
+	if p.o.WithAccess {
+		return true
+	}
+	if p.o.Topics != "" || len(p.Topics) > 0 && len(p.unfinished()) == 0 && !p.Topics[len(p.Topics)-1].isSchemas {
 		return false
 	}
+	isSuspect := p.generation.Selection != "" || p.generation.ClusterID == target.ID
 	for name := range target.Topics {
 		isOwn := name == target.schemasTopic || name == target.auditTopic || ident.IsOfBrokers(name)
-		if !isOwn && target.restores[name].State == "" && p.generation.Selection != "" {
+		if !isOwn && target.restores[name].State == "" && isSuspect {
 			return false
 		}
 	}
@@ -101,7 +105,7 @@ func (p *Plan) addDescription(ctx context.Context, execute bool) (err error) {
 		})
 	}
 	if errors.Is(err, backupwire.ErrNotSuperUser) {
-		p.note("The users and the secret settings are left out. To add them, run the command again as a super user.")
+		p.note("The users and the secret settings are left out. To add them, run the command again as a super user, with --with-access.")
 		p.secrets = nil
 	} else if err != nil {
 		return err

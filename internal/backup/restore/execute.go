@@ -26,6 +26,12 @@ func (p *Plan) Execute(ctx context.Context, progress *atomic.Int64) error {
 	if len(p.Obstacles) > 0 {
 		return errors.New("the plan has obstacles")
 	}
+	// A cluster that cannot have a coordinator should fail before the records are copied.
+	if groups := p.groupsOf(p.unfinished()); len(groups) > 0 {
+		if _, err := p.o.Client.Coordinator(ctx, groups[0].Name); err != nil {
+			return fmt.Errorf("group %q gets no coordinator: %w. Correct that, or add --no-offsets", groups[0].Name, err)
+		}
+	}
 	if err := p.addDescription(ctx, true); err != nil {
 		return err
 	}

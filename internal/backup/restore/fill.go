@@ -168,10 +168,20 @@ func (f *filler) startDownloads(ctx context.Context, from int64, downloads chan<
 
 func (f *filler) appendSome(ctx context.Context, batches []byte) error {
 	batches = f.generation.Select(f.log, batches)
-	if len(batches) == 0 {
-		return nil
+	for len(batches) > 0 {
+		wantedBytes, began := f.requestSize.Bytes(), time.Now()
+		rest := batches
+		for len(rest) > 0 && len(batches)-len(rest) < wantedBytes {
+			_, rest, _ = record.Next(rest) // The archive has checked their lengths.
+		}
+		some := batches[:len(batches)-len(rest)]
+		if err := f.append(ctx, some, f.log.Start); err != nil {
+			return err
+		}
+		f.requestSize.Note(min(wantedBytes, archive.PieceBytes), len(some), began)
+		batches = rest
 	}
-	return f.append(ctx, batches, f.log.Start)
+	return nil
 }
 
 // finish gives the log its start and its end, even if it has no record there. Otherwise new records

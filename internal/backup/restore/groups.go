@@ -36,7 +36,7 @@ func (p *Plan) groupsOf(topics []*Topic) (groups []archive.Group) {
 }
 
 // planGroups checks that the groups can be given their positions.
-func (p *Plan) planGroups(ctx context.Context, target *target) error {
+func (p *Plan) planGroups(ctx context.Context, target *targetCluster) error {
 	isRestored := map[string]bool{}
 	for _, g := range p.groupsOf(p.unfinished()) {
 		isRestored[g.Name] = true

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/backupwire"
+	"gregor/internal/mirror/copier"
 	"gregor/internal/tiered/admin"
 )
 
@@ -24,6 +25,8 @@ type Options struct {
 	Archive *archive.Archive
 	// At chooses the last generation up to that time. If it is zero, [choose] picks one.
 	At time.Time
+	// Cluster, if not empty, is the id of the cluster whose generations count.
+	Cluster string
 	// Topics is an expression that selects topics by their whole names. "" restores the whole
 	// cluster.
 	Topics string
@@ -34,6 +37,8 @@ type Options struct {
 	// Expired says what happens to the records that are older than their topic's retention.
 	Expired                      Expired
 	NoOffsets, NoSchemas, NoACLs bool
+	// WithAccess restores the users, ACLs, quotas and settings also into a cluster that is in use.
+	WithAccess bool
 }
 
 // Plan is what a restore would do.
@@ -55,6 +60,7 @@ type Plan struct {
 	generation  *archive.Generation
 	description spec.Cluster
 	secrets     *backupwire.Secrets
+	requestSize copier.SharedSize
 }
 
 // Topic is a topic to restore.
@@ -116,7 +122,7 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 	if err := p.planTopics(cluster, matches); err != nil {
 		return nil, err
 	}
-	for _, step := range []func(context.Context, *target) error{p.planPieces, p.planSettings, p.planGroups, p.planDescription} {
+	for _, step := range []func(context.Context, *targetCluster) error{p.planPieces, p.planSettings, p.planGroups, p.planDescription} {
 		if err := step(ctx, cluster); err != nil {
 			return nil, err
 		}
@@ -125,16 +131,23 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 }
 
 // planTopics adds the selected topics, except that of the schemas.
-func (p *Plan) planTopics(target *target, matches func(string) bool) error {
+func (p *Plan) planTopics(target *targetCluster, matches func(string) bool) error {
 	selected := selectedIn(p.generation, matches)
 	if p.o.As != "" && len(selected) != 1 {
 		return fmt.Errorf("--as needs exactly one topic, but --topics selects %d", len(selected))
+	}
+	if p.o.As == target.schemasTopic {
+		return fmt.Errorf("--as cannot be %s, because the brokers look for schemas in that topic", p.o.As)
 	}
 	var taken []string
 	for _, saved := range selected {
 		t := p.newTopic(saved, target)
 		if t.Name == target.auditTopic && p.o.Topics == "" {
 			p.note("Topic %s is left out, because the cluster writes its own audit log there. Restore it with --topics and --as.", t.Name)
+			continue
+		}
+		if other := target.restores[t.Name].State; t.State == "" && other != "" && other != backupwire.Open {
+			p.obstacle("Topic %s is an unfinished restore from another generation. Finish that one, or delete the topic.", t.Name)
 			continue
 		}
 		if t.State == "" && target.Topics[t.Name] != nil {
@@ -155,10 +168,10 @@ func selectedIn(g *archive.Generation, matches func(string) bool) []*archive.Top
 }
 
 // newTopic returns the entry of a saved topic, with what an earlier run has done for it.
-func (p *Plan) newTopic(saved *archive.Topic, target *target) *Topic {
+func (p *Plan) newTopic(saved *archive.Topic, target *targetCluster) *Topic {
 	t := &Topic{
 		Name: saved.Name, Partitions: saved.Partitions, Offsets: saved.Offsets(),
-		saved: saved, label: labelOf(p.generation, saved), isSchemas: saved.Name == p.generation.SchemasTopic,
+		saved: saved, label: p.generation.Label(saved), isSchemas: saved.Name == p.generation.SchemasTopic,
 	}
 	if p.o.As != "" && !t.isSchemas {
 		t.Name = p.o.As
@@ -177,7 +190,7 @@ func (p *Plan) unfinished() []*Topic {
 }
 
 // planPieces finds the objects of each partition.
-func (p *Plan) planPieces(ctx context.Context, _ *target) error {
+func (p *Plan) planPieces(ctx context.Context, _ *targetCluster) error {
 	type place struct {
 		topic     *Topic
 		partition int

@@ -14,7 +14,7 @@ const withoutSchemas = "--no-schemas goes on without them. " +
 	"The schema ids in the restored records then mean no schema, or one of this cluster."
 
 // planSchemas adds the topic of the schemas, unless the cluster has them already.
-func (p *Plan) planSchemas(ctx context.Context, target *target) error {
+func (p *Plan) planSchemas(ctx context.Context, target *targetCluster) error {
 	g := p.generation
 	at := slices.IndexFunc(g.Topics, func(t *archive.Topic) bool { return t.Name == g.SchemasTopic })
 	if at < 0 || p.o.NoSchemas || g.Topics[at].Offsets() == 0 {

@@ -26,12 +26,8 @@ const changesAtOnce = 8
 
 // planSettings chooses the replication factor and the settings of each topic, and asks the cluster
 // whether it would accept them.
-func (p *Plan) planSettings(ctx context.Context, target *target) error {
+func (p *Plan) planSettings(ctx context.Context, target *targetCluster) error {
 	topics := p.unfinished()
-	if int(p.o.Replicas) > len(target.Brokers) {
-		p.obstacle("The replication factor %d needs more brokers than the %d that run.", p.o.Replicas, len(target.Brokers))
-		return nil
-	}
 	var thinner, unknown []string
 	for _, t := range topics {
 		t.Replicas = p.o.Replicas
@@ -51,6 +47,10 @@ func (p *Plan) planSettings(ctx context.Context, target *target) error {
 	if len(unknown) > 0 {
 		slices.Sort(unknown)
 		p.note("These settings of topics are not valid here, and are left out: %s.", words.Some(slices.Compact(unknown), shownNames))
+	}
+	if int(p.o.Replicas) > len(target.Brokers) {
+		p.obstacle("The replication factor %d needs more brokers than the %d that run.", p.o.Replicas, len(target.Brokers))
+		return nil
 	}
 	return p.validate(ctx, topics)
 }

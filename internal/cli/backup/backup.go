@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"strings"
 	"time"
 
 	"gregor/internal/admin/balance/connect"
@@ -83,6 +85,13 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	err = do(s)
 	if err != nil && ctx.Err() != nil {
 		return tiered.ErrInterrupted
+	}
+	if _, isOfNetwork := errors.AsType[net.Error](err); isOfNetwork && strings.Contains(err.Error(), storage.Store.String()) {
+		// The usual advice for such an error is about brokers.
+		return fmt.Errorf("%v. Check that the store runs, and that its address is right", err)
+	}
+	if errors.Is(err, archive.ErrNoKey) && len(storage.Layout.Keys) > 0 {
+		return fmt.Errorf("%w. The given key is another one", err)
 	}
 	if errors.Is(err, archive.ErrNoKey) || errors.Is(err, layout.ErrNoKey) {
 		return fmt.Errorf("%w. Give the key with --key, or the properties of a broker that has it with --config", err)

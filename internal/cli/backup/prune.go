@@ -2,11 +2,13 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"gregor/internal/backup/upkeep"
 	"gregor/internal/base/when"
 	"gregor/internal/base/words"
+	"gregor/internal/cli/tiered"
 	"gregor/internal/cli/tool"
 	"gregor/internal/tiered/backup"
 )
@@ -35,7 +37,9 @@ func buildPrune(f *tool.Flags) tool.Action {
 func (s *session) prune(ctx context.Context, o upkeep.PruneOptions) error {
 	p, err := upkeep.Prune(ctx, s.archive, o)
 	if err != nil {
-		return err
+		return s.orTiered(ctx, err, func(*tiered.Store) error {
+			return errors.New("the brokers prune this store themselves, so nothing was done")
+		})
 	}
 	for _, at := range p.KeptAsLast {
 		s.say("Generation %s is older than %s, but stays as the last of its cluster and its topics.",

@@ -21,6 +21,7 @@ import (
 // restoreFlags are the options of gregor backup restore.
 type restoreFlags struct {
 	at, topics, as, replicas, set, expired *tool.Flag
+	cluster, withAccess                    *tool.Flag
 	noOffsets, noSchemas, noACLs, execute  *tool.Flag
 }
 
@@ -37,6 +38,9 @@ func buildRestore(f *tool.Flags) tool.Action {
 	flags := restoreFlags{
 		at: f.String("at", "time", "Restore the last generation up to this time, such as 2026-05-17T09:30:00Z. Without this option: "+
 			"the newest that has a selected topic which the cluster lacks."),
+		cluster: f.String("cluster", "id", "If several clusters have written to the backup: the one to restore."),
+		withAccess: f.Switch("with-access", "Add the saved users, ACLs, quotas and defaults also to a cluster that is in use. "+
+			"This brings back those that were removed since."),
 		topics:   newTopics(f, "Restore only these topics, with their groups, but without users, ACLs and quotas."),
 		as:       f.String("as", "name", "Give the only selected topic this name. Its groups get no offsets."),
 		replicas: f.Int("replication-factor", "replicas", "Give each partition this many replicas, instead of as many as it had."),
@@ -58,7 +62,10 @@ func buildRestore(f *tool.Flags) tool.Action {
 			return s.connected(ctx, connection, func(cluster admin.Client) error {
 				settings.Client, settings.Archive = cluster, s.archive
 				err := s.restore(ctx, settings, flags.execute.Seen())
-				return s.orTiered(ctx, err, func(store *tiered.Store) error { return flags.restoreTiered(ctx, store, settings) })
+				return s.orTiered(ctx, err, func(store *tiered.Store) error {
+					return flags.restoreTiered(ctx, store, o.url.Value(),
+						settings)
+				})
 			})
 		})
 	}
@@ -66,7 +73,7 @@ func buildRestore(f *tool.Flags) tool.Action {
 
 func (f restoreFlags) options() (o restore.Options, err error) {
 	o = restore.Options{
-		As: f.as.Value(), Expired: restore.Expired(f.expired.Value()),
+		Cluster: f.cluster.Value(), WithAccess: f.withAccess.Seen(), As: f.as.Value(), Expired: restore.Expired(f.expired.Value()),
 		NoOffsets: f.noOffsets.Seen(), NoSchemas: f.noSchemas.Seen(), NoACLs: f.noACLs.Seen(),
 	}
 	if o.At, err = timeOf(f.at); err != nil {
@@ -85,9 +92,12 @@ func (f restoreFlags) options() (o restore.Options, err error) {
 	return o, err
 }
 
-func (f restoreFlags) restoreTiered(ctx context.Context, store *tiered.Store, o restore.Options) error {
-	if f.as.Seen() || f.expired.Seen() {
-		return tool.Usagef("Tiered topics stay in their store, so --as and --expired are not possible. See gregor tiered restore --help")
+func (f restoreFlags) restoreTiered(ctx context.Context, store *tiered.Store, url string, o restore.Options) error {
+	if f.as.Seen() || f.expired.Seen() || f.cluster.Seen() || f.withAccess.Seen() {
+		return tool.Usagef("This store does not allow --as, --expired, --cluster or --with-access. See gregor tiered restore --help")
+	}
+	if err := tiered.CheckSameStore(ctx, o.Client, url); err != nil {
+		return err
 	}
 	return store.Restore(ctx, o.Client, o.Topics, tieredrestore.Options{
 		At: o.At, Latest: f.at.Value() == "latest", Replicas: o.Replicas, Settings: o.Settings, NoOffsets: o.NoOffsets,

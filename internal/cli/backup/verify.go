@@ -13,7 +13,7 @@ import (
 
 func buildVerify(f *tool.Flags) tool.Action {
 	f.About = "Downloads all objects that the generations need, and checks them. It needs no cluster. Without the key of an encrypted " +
-		"backup it only compares checksums. The exit code is 1 if an object is damaged or missing."
+		"backup it only compares checksums. The exit code is 1 if an object is damaged or missing, or if the key is wrong."
 	f.Examples = []string{"gregor backup verify --from file:///backup/kafka"}
 	o := newOptions(f, "from")
 	at := f.String("at", "time", "Check only the last generation up to this time. The word latest means the newest.")
@@ -43,7 +43,11 @@ func (s *session) verify(ctx context.Context, at time.Time) error {
 		return err
 	}
 	s.sayAll("Damaged: ", v.Damage)
-	if v.Undecrypted > 0 {
+	hasWrongKey := v.Undecrypted > 0 && len(s.storage.Layout.Keys) > 0
+	if hasWrongKey {
+		s.say("Error: the given key does not decrypt %s. Give the keys of all generations, or choose one with --at.",
+			words.Count(v.Undecrypted, "object"))
+	} else if v.Undecrypted > 0 {
 		s.say("Warning: %s could not be decrypted, so only checksums were compared. A restore needs the key; check it with --key.",
 			words.Count(v.Undecrypted, "object"))
 	}
@@ -53,7 +57,7 @@ func (s *session) verify(ctx context.Context, at time.Time) error {
 		s.say("Put these objects back, or delete the damaged ones. The next backup copies what the cluster still has.")
 	}
 	err = s.printJSON(v)
-	if err == nil && len(v.Damage) > 0 {
+	if err == nil && (len(v.Damage) > 0 || hasWrongKey) {
 		return tool.Exit(1)
 	}
 	return err

@@ -39,9 +39,9 @@ func applyFile(ctx context.Context, n *node.Node, file *apply.File, log *slog.Lo
 		case err == nil:
 			log.Info("applied "+clusterFileVariable, "result", result)
 		case !mayPass:
-			log.Error("cannot apply "+clusterFileVariable, "error", err)
+			log.Error("cannot apply GREGOR_CLUSTER_FILE", "error", err)
 		case warns:
-			log.Warn("cannot apply "+clusterFileVariable+" yet, and keeps trying", "error", err)
+			log.Warn("cannot apply GREGOR_CLUSTER_FILE yet, and keeps trying", "error", err)
 		}
 		return !mayPass
 	}

@@ -2,10 +2,12 @@ package tiered
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"gregor/internal/base/pattern"
 	"gregor/internal/cli/tool"
+	"gregor/internal/config"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/layout"
@@ -54,4 +56,21 @@ func (s *Store) Restore(ctx context.Context, cluster admin.Client, topics string
 	slices.Sort(o.Topics)
 	s.session.cluster = cluster
 	return s.session.restore(ctx, o, execute)
+}
+
+// CheckSameStore refuses a cluster whose brokers would look for the segments elsewhere. A restore
+// would take the store away from its owner, and then fail.
+func CheckSameStore(ctx context.Context, cluster admin.Client, url string) error {
+	settings, _, err := cluster.BrokerSettings(ctx)
+	if err != nil {
+		return err
+	}
+	settings[config.TieringKey] = "true"
+	theirs := setup.IdentifyDescribed(settings).Place
+	ours := setup.IdentifyDescribed(map[string]string{config.TieringKey: "true", config.StoreURLKey: url}).Place
+	if theirs != ours {
+		return fmt.Errorf("the records stay in this store, so the brokers must run with it in %s. Nothing was changed. "+
+			"If they only reach it under another name, use gregor tiered restore with --url", config.StoreURLKey)
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package copier
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -55,5 +56,39 @@ func (s *readSize) noteGivenUp(now time.Time) {
 	if s.bytes > usualReadBytes {
 		s.bytes = max(s.bytes/4, usualReadBytes)
 		s.givenUpAt = now
+	}
+}
+
+// SharedSize is the size of requests that several goroutines send over one link. Its zero value is
+// ready, and begins with a size that suits a slow link.
+type SharedSize struct {
+	mu   sync.Mutex
+	size readSize
+}
+
+// Bytes returns how much the next request may move.
+func (s *SharedSize) Bytes() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(s.size.bytes, leastReadBytes)
+}
+
+// Note adapts the size after a request that was allowed wantedBytes. One that has failed has moved
+// nothing.
+func (s *SharedSize) Note(wantedBytes, movedBytes int, began time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	// Other requests may have changed the size meanwhile, but this one says nothing about theirs.
+	size := readSize{bytes: wantedBytes, givenUpAt: s.size.givenUpAt}
+	switch took := now.Sub(began); {
+	case took > longestRead:
+		size.noteFull(took, longestRead, now)
+		s.size.bytes = min(s.size.bytes, size.bytes)
+	case movedBytes == 0:
+		s.size.noteGivenUp(now)
+	case movedBytes >= wantedBytes/2:
+		size.noteFull(took, longestRead, now)
+		s.size.bytes = max(s.size.bytes, size.bytes)
 	}
 }

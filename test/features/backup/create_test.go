@@ -69,23 +69,32 @@ func TestALogThatWasRewrittenIsCopiedAnew(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
 	broker, older := source.brokers[0], t.TempDir()
-	source.run("topics --create --topic orders")
-	source.produce("orders", "a")
+	topics := map[string]string{"orders": "delete", "same-end": "delete", "state": "compact"}
+	for topic, policy := range topics {
+		source.run("topics --create --topic " + topic + " --config cleanup.policy=" + policy)
+		source.produce(topic, "a")
+	}
 	kit.Must(t, broker.Stop())
 	kit.Must(t, os.CopyFS(older, os.DirFS(broker.Dir)))
 	broker.Restart(t)
-	source.produce("orders", "b")
+	for topic := range topics {
+		source.produce(topic, "b")
+	}
 	first := source.backUp(s)
 
-	t.Log("the node starts from the older directory, and gives offset 1 to another record in the same epoch")
+	t.Log("the node starts from the older directory, and gives offset 1 to other records in the same epoch")
 	kit.Must(t, broker.Stop())
 	kit.Must(t, os.RemoveAll(broker.Dir))
 	kit.Must(t, os.CopyFS(broker.Dir, os.DirFS(older)))
 	broker.Restart(t)
 	source.produce("orders", "x y")
+	source.produce("state", "x y")
+	source.produce("same-end", "x")
 	source.backUp(s)
 	target.restore(s, "")
-	target.wantRecords("orders", "0:a 1:x 2:y")
+	for topic := range topics {
+		target.wantRecords(topic, source.text(topic))
+	}
 	target.restore(s, "--topics orders --as before --at "+first.At)
 	target.wantRecords("before", "0:a 1:b")
 }
@@ -173,7 +182,7 @@ func TestDeletionsDuringABackupDoNotFailIt(t *testing.T) {
 		source.run("topics --create --topic " + topic)
 		source.produce(topic, "a b c")
 	}
-	source.commit("billing", "orders", 1)
+	source.commit("billing", "orders", 2)
 	g := kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() { source.deleteBelow("orders", 2) })))
 	if !strings.Contains(fmt.Sprint(g.Missing), "deleted the oldest records of partition orders-0") {
 		t.Errorf("the generation lacks %q, want the deleted records", g.Missing)
@@ -183,8 +192,26 @@ func TestDeletionsDuringABackupDoNotFailIt(t *testing.T) {
 		func() { source.run("topics --delete --topic gone") })))
 	target.restore(s, "", "Restored 1 topic.")
 	target.wantRecords("orders", "2:c")
-	if at := target.position("billing", "orders"); at != 2 {
-		t.Errorf("the group is at %d, want the log's start 2", at)
+}
+
+// Kafka Streams deletes the records of a repartition topic that it has processed.
+func TestAPurgeDuringTheCopyLosesNoOutput(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	source.run("topics --create --topic in")
+	source.run("topics --create --topic out")
+	source.produce("in", "a b c")
+	source.produce("out", "a")
+	source.commit("app", "in", 1)
+	kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() {
+		source.produce("out", "b c")
+		source.commit("app", "in", 3)
+		source.deleteBelow("in", 3)
+	})))
+	target.restore(s, "")
+	target.wantRecords("out", "0:a 1:b 2:c")
+	if at := target.position("app", "in"); at != 3 {
+		t.Errorf("the group is at %d, want 3", at)
 	}
 }
 
@@ -198,6 +225,7 @@ func TestNoGenerationIsWrittenIfThePiecesGoElsewhere(t *testing.T) {
 	if _, err := create.Run(kit.Context(t), o); err == nil || !strings.Contains(err.Error(), "must use the same store") {
 		t.Errorf("got %v, want an error about the store", err)
 	}
+	c.fails("backup create --topics orders,other"+s.to, "no topic matches")
 	s.run(1, "list", "no complete backup")
 }
 

@@ -284,6 +284,9 @@ func TestATieredTopicOutlastsItsSegments(t *testing.T) {
 		return err
 	})
 
+	target.fails("backup restore --execute"+remote.from, "the brokers must run with it")
+	source.run("backup restore"+remote.from, "store of tiered storage", "Nothing")
+
 	t.Log("a backup may share the store, and keeps the records that the cluster deletes there")
 	source.backUp(remote)
 	source.run("tiered check", "Orphans: 0.")
@@ -308,4 +311,31 @@ func TestTheAuditLogOfTheNewClusterIsNoObstacle(t *testing.T) {
 	target.restore(s, "", "Topic audit is left out", "Restored 1 topic.")
 	target.restore(s, "--topics audit --as old-audit")
 	target.run("consume old-audit", "orders")
+}
+
+func TestARestoreNeverGuessesAmongClusters(t *testing.T) {
+	t.Parallel()
+	a, b, successor, s := start(t), start(t), start(t), newStore(t)
+	for c, word := range map[*cluster]string{a: "a", b: "b"} {
+		c.run("topics --create --topic orders")
+		c.run("topics --create --topic older")
+		c.produce("orders", word)
+		c.backUp(s)
+	}
+	idOfA := kit.MustGet(a.admin().BrokerMetadata(kit.Context(t))).Cluster
+	a.run("topics --delete --topic older")
+	a.backUp(s)
+	a.run("topics --delete --topic orders")
+	a.fails("backup restore --execute --topics orders"+s.from, "--cluster", idOfA)
+	a.restore(s, "--topics orders|older --cluster="+idOfA, "Only older generations have topic older")
+	a.wantRecords("orders", "0:a")
+
+	t.Log("a cluster that was restored from the last generation of another one takes its place")
+	s = newStore(t)
+	b.backUp(s)
+	successor.restore(s, "")
+	successor.produce("orders", "later")
+	successor.backUp(s)
+	successor.restore(s, "--topics orders --as copy")
+	successor.wantRecords("copy", "0:b 1:later")
 }

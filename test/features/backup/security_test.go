@@ -76,7 +76,9 @@ func TestUsersLogInWithTheirOldPasswordsAndKeepTheirLimits(t *testing.T) {
 	}
 
 	target.fails("backup restore --execute"+s.from, "its key is missing", "--key")
-	target.fails("backup restore --execute"+s.from+newKey(t), "its key is missing")
+	other := newKey(t)
+	target.fails("backup restore --execute"+s.from+other, "The given key is another one")
+	s.run(1, "verify"+other, "does not decrypt")
 	start(t).fails("backup restore --execute"+s.from+key, "no authorizer", "--no-acls", "Nothing was changed.")
 	target.restore(s, key, "Passwords and secrets: 1. ACLs: 1.")
 	alice.wantRecords("orders", "0:in-plain-text")
@@ -85,8 +87,10 @@ func TestUsersLogInWithTheirOldPasswordsAndKeepTheirLimits(t *testing.T) {
 	t.Log("a single topic does not bring back a permission that was removed since")
 	target.run("acls --remove --force --allow-principal User:alice --topic orders --operation Read")
 	target.run("topics --delete --topic orders")
-	target.restore(s, "--topics orders"+key, "only with the whole cluster")
+	target.restore(s, "--topics orders"+key, "--with-access")
+	target.restore(s, key, "Restored 0 topics.", "ACLs: 0.")
 	alice.fails("consume orders", "orders")
+	target.restore(s, "--with-access"+key, "ACLs: 1.")
 }
 
 func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {

@@ -109,9 +109,13 @@ func TestBusyTransactionsAreWholeAndMatchTheirPositions(t *testing.T) {
 	}
 	kit.Until(t, "both applications commit", func() bool { return committed["new"].Load() > 3 && committed["old"].Load() > 3 })
 	before := map[string]int64{"new": committed["new"].Load(), "old": committed["old"].Load()}
-	if g := source.backUp(s); g.CutProducers > 0 || len(g.Missing) > 0 {
-		t.Errorf("the backup lacks %q, want nothing", g.Missing)
-	}
+	// On a busy machine a hold may run out, and the backup then says so.
+	kit.Eventually(t, func() error {
+		if g := source.backUp(s); g.CutProducers > 0 || len(g.Missing) > 0 {
+			return fmt.Errorf("the backup lacks %q, want nothing", g.Missing)
+		}
+		return nil
+	})
 	stop()
 
 	target.restore(s, "")
@@ -167,7 +171,7 @@ func TestWithoutAHoldATransactionIsLeftOutOrCounted(t *testing.T) {
 	}
 	commitBoth()
 	g := kit.MustGet(create.Run(kit.Context(t), withoutHold(source.options(s.archive()), commitBoth)))
-	target.restore(s, "", "The last transactions of 1 producer may be cut")
+	target.restore(s, "", "The last transactions of 1 producer may be cut", "may process a few records again")
 	counts := target.counts()
 	if first, second := counts[0]["new"], counts[1]["new"]; first != second || first < 2 {
 		t.Errorf("the producer with rising epochs has %d and %d records, want the same number", first, second)

@@ -11,7 +11,7 @@ var completeBackups = []mutation{{
 }, {
 	name: "a cut counts although compaction has overtaken its copy",
 	file: "backup/create/run.go",
-	old:  "(flaws.spoiled != nil || len(flaws.compacted) > 0)",
+	old:  "(flaws.spoiled != nil || len(flaws.warnings) > 0)",
 	new:  "flaws.spoiled != nil",
 	pkg:  "test/features/backup",
 	test: "TestAKeyIsNotLostIfCompactionOvertakesTheCopy",
@@ -39,8 +39,8 @@ var completeBackups = []mutation{{
 }, {
 	name: "a position lies beyond the saved records",
 	file: "backup/create/positions.go",
-	old:  "min(max(c.Offset, log.Start), log.End)",
-	new:  "max(c.Offset, log.Start)",
+	old:  "min(max(at.Offset, log.Start), log.End)",
+	new:  "max(at.Offset, log.Start)",
 	pkg:  "test/features/backup",
 	test: "TestAClusterOfThreeComesBackInOneNode",
 }, {
