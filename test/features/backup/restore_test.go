@@ -285,7 +285,7 @@ func TestATieredTopicOutlastsItsSegments(t *testing.T) {
 	})
 
 	target.fails("backup restore --execute"+remote.from, "the brokers must run with it")
-	source.run("backup restore"+remote.from, "store of tiered storage", "Nothing")
+	source.run("backup restore"+remote.from, "store of tiered storage", "nothing to restore")
 
 	t.Log("a backup may share the store, and keeps the records that the cluster deletes there")
 	source.backUp(remote)
