@@ -81,6 +81,10 @@ var rows = []row{
 	{line: "migrate run" + toBroker, outlastsOutages: true},
 	{line: "migrate to-controllers --config $DIR/server"},
 	{line: "migrate zookeeper --config $DIR/server"},
+	{line: "backup create --to file://$DIR" + toBroker, outlastsOutages: true},
+	{line: "backup restore --from file://$DIR" + toBroker, outlastsOutages: true},
+	{line: "apply --file $DIR/cluster.yaml" + toBroker, outlastsOutages: true},
+	{line: "export" + toBroker, outlastsOutages: true},
 	{line: "mirror create $NAME --source $PEER --topics orders" + toBroker},
 	{line: "mirror delete $NAME" + toBroker},
 	{line: "mirror failover $NAME" + toBroker},
@@ -132,15 +136,17 @@ var rows = []row{
 // tests interrupting a tool that is blocked on a file.
 var withoutServer = []string{
 	"check", "dump-log", "links", "metadata-shell", "profile add", "profile list", "profile remove", "profile use", "storage", "version",
+	"backup list", "backup prune", "backup verify",
 }
 
 // inputFiles holds the contents of the files that the tested command lines refer to, by file name.
 var inputFiles = map[string]string{
-	"client":      "default.api.timeout.ms=$TIMEOUT\nmax.block.ms=$TIMEOUT\ndelivery.timeout.ms=$TIMEOUT\nrequest.timeout.ms=600000\n$SECURITY",
-	"server":      "broker.id=1\nlisteners=PLAINTEXT://$PEER\nlog.dirs=$DIR/logs\nzookeeper.connect=$PEER\nzookeeper.connection.timeout.ms=$TIMEOUT\n",
-	"tls":         "zookeeper.ssl.client.enable=true\nzookeeper.ssl.keystore.type=PEM\nzookeeper.ssl.keystore.location=$KEY\n",
-	"offsets":     `{"partitions": [{"topic": "orders", "partition": 0, "offset": 0}]}`,
-	"schema.avsc": `"string"`,
+	"client":       "default.api.timeout.ms=$TIMEOUT\nmax.block.ms=$TIMEOUT\ndelivery.timeout.ms=$TIMEOUT\nrequest.timeout.ms=600000\n$SECURITY",
+	"server":       "broker.id=1\nlisteners=PLAINTEXT://$PEER\nlog.dirs=$DIR/logs\nzookeeper.connect=$PEER\nzookeeper.connection.timeout.ms=$TIMEOUT\n",
+	"tls":          "zookeeper.ssl.client.enable=true\nzookeeper.ssl.keystore.type=PEM\nzookeeper.ssl.keystore.location=$KEY\n",
+	"offsets":      `{"partitions": [{"topic": "orders", "partition": 0, "offset": 0}]}`,
+	"cluster.yaml": "topics: [{name: orders, partitions: 1, replicas: 1}]\n",
+	"schema.avsc":  `"string"`,
 }
 
 func TestEveryToolHasARow(t *testing.T) {
