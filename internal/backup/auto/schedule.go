@@ -62,11 +62,12 @@ func (s *Service) backUpIfDue() error {
 
 // isNeeded reports whether the cluster has something to back up. A new cluster that has the
 // settings of a lost one must not put an empty or half restored generation in front of the good
-// ones.
+// ones. But the forgotten restore of one topic must not end the backups of the others.
 func (s *Service) isNeeded(image *metadata.Image) bool {
+	isUnfinished := map[string]bool{}
 	for _, m := range image.MirroredTopics() {
 		if m.IsRestoring() {
-			return false
+			isUnfinished[archive.GenerationOfLabel(m.Restore)] = true
 		}
 	}
 	for topic := range image.ConfigsOf(metadata.TopicConfig) {
@@ -75,7 +76,9 @@ func (s *Service) isNeeded(image *metadata.Image) bool {
 		}
 	}
 	for t := range image.Topics() {
-		if !ident.IsOfBrokers(t.Name) && !slices.Contains(s.o.OwnTopics, t.Name) {
+		m := image.Mirrored(t.Name)
+		isOfRestore := m != nil && isUnfinished[archive.GenerationOfLabel(m.Restore)]
+		if !isOfRestore && !ident.IsOfBrokers(t.Name) && !slices.Contains(s.o.OwnTopics, t.Name) {
 			return true
 		}
 	}

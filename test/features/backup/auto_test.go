@@ -207,10 +207,14 @@ func TestASecuredClusterSavesItsUsersOnceInAnInterval(t *testing.T) {
 	c.tool("configs --alter --entity-type users --entity-name alice --add-config SCRAM-SHA-256=[password=secret]")
 	c.tool("acls --add --allow-principal User:alice --topic orders --operation Read")
 	kit.CreateTopic(t, c.addr(), "restored", 1, config.MirrorKey, backupwire.NewTopicSetting("label", 0))
+	firstTopic := time.Now().Truncate(time.Millisecond)
 	c.tool("topics --create --topic orders")
-	c.produce(0, 10)
-	restoreEnded := time.Now().Truncate(time.Millisecond)
+	kit.AwaitText(t, c.Node(1).Log, "topic restored, whose restore has not ended")
 	c.tool("topics --delete --topic restored")
+	// A backup that was under way may still name the topic.
+	saved := len(c.generations())
+	kit.Until(t, "two more generations", func() bool { return len(c.generations()) > saved+1 })
+	c.produce(0, 10)
 	if g := c.awaitSaved(1); g.Secrets == nil || len(g.Missing) > 0 || len(g.Description.ACLs) != 1 {
 		t.Errorf("got the generation %+v, want an encrypted one with the secrets and the ACL", g)
 	}
@@ -223,8 +227,8 @@ func TestASecuredClusterSavesItsUsersOnceInAnInterval(t *testing.T) {
 
 	kit.Must(t, c.Node(1).Stop())
 	before := c.generations()
-	if first := before[len(before)-1]; first.At.Before(restoreEnded) {
-		t.Errorf("the generation of %v was made without a topic, or during a restore", first.At)
+	if first := before[len(before)-1]; first.At.Before(firstTopic) {
+		t.Errorf("the generation of %v was made while the only topic was being restored", first.At)
 	}
 	c.Node(1).Set("backup.interval.ms=3600000")
 	c.Node(1).Restart(t)
