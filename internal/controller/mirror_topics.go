@@ -194,9 +194,10 @@ func highestEpoch(topic *metadata.Topic) (highest int32) {
 }
 
 // checkMirroredGrowth lets only its mirror add partitions to a topic that is not open. sender is
-// the mirror that has sent the request, or "".
+// the mirror that has sent the request, the label of a restore, or "".
 func checkMirroredGrowth(topic string, mirrored *metadata.Mirrored, sender string) *apiError {
 	switch {
+	case mirrored.IsRestoring() && mirrored.Follows() && mirrored.Restore == sender:
 	case mirrored.IsRestoring():
 		return refuse(kerr.PolicyViolation, "Topic %s %s.", topic, metadata.BeingRestored)
 	case sender != "" && (!mirrored.Follows() || mirrored.Mirror != sender):

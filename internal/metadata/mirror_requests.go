@@ -3,6 +3,7 @@ package metadata
 import (
 	"crypto/sha256"
 	"fmt"
+	"time"
 
 	"gregor/internal/base/tagged"
 
@@ -15,6 +16,16 @@ const mirrorTag = 26600
 
 // SetMirror marks a request as sent by a mirror.
 func SetMirror(tags *kmsg.Tags, mirror string) { tags.Set(mirrorTag, []byte(mirror)) }
+
+// NewMirrorGrowth returns the request with which a mirror adds partitions to its topic. A restore
+// gives its label as the mirror's name.
+func NewMirrorGrowth(mirror, topic string, count int32, timeout time.Duration) *kmsg.CreatePartitionsRequest {
+	req := kmsg.NewPtrCreatePartitionsRequest()
+	req.TimeoutMillis = int32(timeout.Milliseconds())
+	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: count}}
+	SetMirror(&req.UnknownTags, mirror)
+	return req
+}
 
 // MirrorIn returns the name of the mirror that has sent a request, or "".
 func MirrorIn(tags *kmsg.Tags) string {

@@ -372,3 +372,13 @@ func TestARegistryServesRestoredSchemas(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoredLogIsOnDiskAfterTheLastAppend(t *testing.T) {
+	n := run(t, t.TempDir())
+	r := beginRestore(t, kit.Client(t, n.Addr("")), "orders", 1, nil)
+	r.append(0, 0, 5, record.EmptyBatch(4, time.Now().UnixMilli()))
+	r.append(5, 0, 5)
+	if durable := kit.MustGet(n.broker.replicas.PartitionByID(r.ID, 0)).Log().RecoveryPoint(); durable != 5 {
+		t.Errorf("the log is on disk up to offset %d, want 5", durable)
+	}
+}

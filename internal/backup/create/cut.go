@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"gregor/internal/metadata/backupwire"
@@ -218,19 +216,4 @@ func (r *run) listOffsets(ctx context.Context, view *source.View, into offsets, 
 		into[p] = result.Offset
 	}
 	return nil
-}
-
-// askEach calls ask for all brokers side by side, and returns the results in their order.
-func askEach[T any](brokers []int32, ask func(broker int32) (T, error)) ([]T, error) {
-	results := make([]T, len(brokers))
-	errs := make([]error, len(brokers))
-	var asking sync.WaitGroup
-	for i, broker := range brokers {
-		asking.Go(func() { results[i], errs[i] = ask(broker) })
-	}
-	asking.Wait()
-	if at := slices.IndexFunc(errs, func(err error) bool { return err != nil }); at >= 0 {
-		return results, errs[at]
-	}
-	return results, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/base/clock"
 	"gregor/internal/metadata/backupwire"
+	"gregor/internal/mirror/source"
 )
 
 // hold is the request to all brokers that no transaction ends for a moment. It only makes an exact
@@ -22,7 +23,7 @@ type hold struct {
 func (r *run) hold(ctx context.Context, brokers []int32) *hold {
 	for attempt := 1; ; attempt++ {
 		h := &hold{r, brokers, rand.Text()}
-		_, err := askEach(brokers, func(broker int32) (none struct{}, _ error) {
+		_, err := source.AskEach(brokers, func(broker int32) (none struct{}, _ error) {
 			return none, backupwire.Hold(ctx, r.Client.To(broker), h.token)
 		})
 		if err == nil {
@@ -41,7 +42,9 @@ func (h *hold) hasLasted(ctx context.Context, brokers []int32) bool {
 	if h == nil {
 		return false
 	}
-	answers, err := askEach(brokers, func(broker int32) (bool, error) { return backupwire.IsHeld(ctx, h.Client.To(broker), h.token) })
+	answers, err := source.AskEach(brokers, func(broker int32) (bool, error) {
+		return backupwire.IsHeld(ctx, h.Client.To(broker), h.token)
+	})
 	return err == nil && !slices.Contains(answers, false)
 }
 
@@ -52,7 +55,7 @@ func (h *hold) release(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, backupwire.MaxHold)
 	defer cancel()
-	_, _ = askEach(h.brokers, func(broker int32) (none struct{}, _ error) {
+	_, _ = source.AskEach(h.brokers, func(broker int32) (none struct{}, _ error) {
 		return none, backupwire.Release(ctx, h.Client.To(broker), h.token)
 	})
 }

@@ -21,7 +21,7 @@ import (
 // denial.
 func (r *run) readGroups(ctx context.Context, view *source.View) (groups []source.Group, _ error) {
 	query := source.GroupQuery{Matches: func(string) bool { return true }, TopicNames: view.NamesByID()}
-	listings, err := askEach(view.Brokers, func(broker int32) (source.Listing, error) {
+	listings, err := source.AskEach(view.Brokers, func(broker int32) (source.Listing, error) {
 		return source.Groups(ctx, mirror.Client(r.Client.To), broker, query)
 	})
 	if err != nil {

@@ -106,7 +106,7 @@ func (r *run) readTransactions(ctx context.Context, view *source.View) (transact
 	if r.hidesTransactions {
 		return nil, nil
 	}
-	listings, err := askEach(view.Brokers, func(broker int32) (listing, error) { return r.transactionsOf(ctx, broker) })
+	listings, err := source.AskEach(view.Brokers, func(broker int32) (listing, error) { return r.transactionsOf(ctx, broker) })
 	if err != nil {
 		return nil, fmt.Errorf("the transactions cannot be described: %w", err)
 	}

@@ -42,7 +42,7 @@ func (p *Plan) choose(ctx context.Context, target *targetCluster, matches func(s
 			needless = append(needless, g)
 		}
 	}
-	found = withoutPredecessors(found, all)
+	found = withoutPredecessors(found, all, matches)
 	switch {
 	case len(found) > 1:
 		var choices []string
@@ -136,14 +136,19 @@ func (p *Plan) chooseOfCluster(
 	return first, false, nil
 }
 
-// withoutPredecessors leaves out a cluster if another one was restored from its very last
-// generation, and so continues it. A cluster that goes on after a rehearsal has newer generations.
-func withoutPredecessors(found []*archive.Generation, all []archive.Entry) []*archive.Generation {
+// withoutPredecessors leaves out a cluster that another one continues: the other one was restored
+// from its very last generation, and has all its selected topics. A cluster that goes on after a
+// rehearsal has newer generations.
+func withoutPredecessors(found []*archive.Generation, all []archive.Entry, matches func(string) bool) []*archive.Generation {
 	return lists.Filter(found, func(g *archive.Generation) bool {
 		last := all[slices.IndexFunc(all, func(e archive.Entry) bool { return e.Cluster == g.Entry.Cluster })]
 		return !slices.ContainsFunc(found, func(other *archive.Generation) bool {
-			return slices.Contains(other.RestoredFrom,
-				last.Checksum)
+			has := map[string]bool{}
+			for _, t := range other.Topics {
+				has[t.Name] = true
+			}
+			lacksOne := slices.ContainsFunc(selectedIn(g, matches), func(t *archive.Topic) bool { return !has[t.Name] })
+			return other != g && slices.Contains(other.RestoredFrom, last.Checksum) && !lacksOne
 		})
 	})
 }

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,11 +10,13 @@ import (
 
 	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
+	"gregor/internal/metadata"
 	"gregor/internal/metadata/backupwire"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/inventory"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -57,6 +60,11 @@ func (p *Plan) restoreTopics(ctx context.Context, topics []*Topic, progress *ato
 	}
 	if err := p.create(ctx, in("")); err != nil {
 		return err
+	}
+	for _, t := range in(backupwire.Following) {
+		if err := p.grow(ctx, t); err != nil {
+			return fmt.Errorf("cannot add the partitions of topic %s: %w", t.Name, err)
+		}
 	}
 	if err := p.alignSettings(ctx, in(backupwire.Following), false); err != nil {
 		return err
@@ -117,6 +125,29 @@ func (p *Plan) createTopic(ctx context.Context, t *Topic) error {
 		return backupwire.TakeSchemasTopic(ctx, p.o.Client.To(admin.AnyBroker), request.Topic{Name: t.Name, ID: t.id}, t.label,
 			t.lastEpoch())
 	})
+}
+
+// partitionsAtOnce is below what the controller creates in one request.
+const partitionsAtOnce = 9000
+
+// grow adds the partitions that the creation of a very large topic had no room for.
+func (p *Plan) grow(ctx context.Context, t *Topic) error {
+	for count := int32(partitionsAtOnce); count < t.Partitions; {
+		count = min(count+partitionsAtOnce, t.Partitions)
+		err := request.Retry(ctx, admin.RetryTimeout, func() error {
+			req := metadata.NewMirrorGrowth(t.label, t.Name, count, admin.RetryTimeout)
+			resp, err := req.RequestWith(ctx, p.o.Client.To(admin.AnyBroker))
+			if err != nil || len(resp.Topics) == 0 {
+				return cmp.Or(err, request.ErrIncomplete)
+			}
+			return request.Answer(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage)
+		})
+		// An earlier attempt may have added them.
+		if err != nil && !errors.Is(err, kerr.InvalidPartitions) {
+			return admin.ExplainDenial(err, "Alter on the topic")
+		}
+	}
+	return nil
 }
 
 // step moves topics to a state, and waits until their leaders obey.

@@ -186,17 +186,16 @@ func (f *filler) appendSome(ctx context.Context, batches []byte) error {
 
 // finish gives the log its start and its end, even if it has no record there. Otherwise new records
 // would get offsets that the groups have passed.
+//
+// The last call makes the log durable. An open topic is never filled again, so nobody would notice
+// what a power failure has taken from it.
 func (f *filler) finish(ctx context.Context) error {
-	switch {
-	case f.log.Start == f.log.End:
-		return f.append(ctx, nil, f.log.Start)
-	case f.end < f.log.End:
-		return f.append(ctx, record.EmptyBatch(f.log.End-1, time.Now().UnixMilli()), f.log.Start)
-	case f.topic.wasBegun:
-		// An earlier run may have stopped between the last batch and the start.
-		return f.append(ctx, nil, f.log.Start)
+	if f.log.Start < f.log.End && f.end < f.log.End {
+		if err := f.append(ctx, record.EmptyBatch(f.log.End-1, time.Now().UnixMilli()), f.log.Start); err != nil {
+			return err
+		}
 	}
-	return nil
+	return f.append(ctx, nil, f.log.Start)
 }
 
 func (f *filler) append(ctx context.Context, batches []byte, start int64) error {

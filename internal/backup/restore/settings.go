@@ -176,7 +176,7 @@ func (t *Topic) newTopic(settings map[string]string) admin.NewTopic {
 	settings = maps.Clone(settings)
 	delete(settings, config.DeletionProtectionKey)
 	settings[config.MirrorKey] = backupwire.NewTopicSetting(t.label, t.lastEpoch())
-	return admin.NewTopic{Name: t.Name, Partitions: t.Partitions, Replicas: t.Replicas, Settings: settings}
+	return admin.NewTopic{Name: t.Name, Partitions: min(t.Partitions, partitionsAtOnce), Replicas: t.Replicas, Settings: settings}
 }
 
 func (t *Topic) lastEpoch() (epoch int32) {

@@ -87,6 +87,8 @@ var ErrBehind = errors.New("the log ends below the offset that the restore has r
 // Afterwards it raises the log start offset to start, unless the log ends before that. Without
 // batches, a log that ends before start moves its end there too. To ask only for the end, give 0
 // for from and start: a log that has moved to start cannot take a batch that begins before it.
+//
+// A call without batches also waits until the leader's log is on its disk.
 func Append(
 	ctx context.Context, leader kmsg.Requestor, topic request.Topic, partition int32, label string, from int64, batches []byte, start int64,
 ) (end int64, _ error) {

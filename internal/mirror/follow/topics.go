@@ -107,10 +107,7 @@ func (r *round) addPartitions(ctx context.Context) {
 }
 
 func (r *round) grow(ctx context.Context, topic string, count int32) error {
-	req := kmsg.NewPtrCreatePartitionsRequest()
-	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
-	req.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: topic, Count: count}}
-	metadata.SetMirror(&req.UnknownTags, r.mirror.Name)
+	req := metadata.NewMirrorGrowth(r.mirror.Name, topic, count, requestTimeout)
 	resp, err := req.RequestWith(ctx, r.target.to(mirror.AnyBroker))
 	if err != nil {
 		return err

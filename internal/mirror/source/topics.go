@@ -59,18 +59,18 @@ func (v *View) Widen(describe func(broker int32) (*View, error)) (*View, error) 
 	// The answers may add brokers to the list.
 	for asked := 0; asked < len(v.Brokers); {
 		brokers := v.Brokers[asked:]
-		views := make([]*View, len(brokers))
-		errs := make([]error, len(brokers))
-		var asking sync.WaitGroup
-		for i, id := range brokers {
-			asking.Go(func() { views[i], errs[i] = describe(id) })
-		}
-		asking.Wait()
-		asked += len(brokers)
-		for i, view := range views {
-			if errs[i] != nil {
-				return nil, fmt.Errorf("broker %d of the source: %w", brokers[i], errs[i])
+		views, err := AskEach(brokers, func(broker int32) (*View, error) {
+			view, err := describe(broker)
+			if err != nil {
+				return nil, fmt.Errorf("broker %d of the source: %w", broker, err)
 			}
+			return view, nil
+		})
+		if err != nil {
+			return nil, err
+		}
+		asked += len(brokers)
+		for _, view := range views {
 			if err := v.add(view); err != nil {
 				return nil, err
 			}

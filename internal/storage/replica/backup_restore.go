@@ -74,6 +74,9 @@ func (p *Partition) AppendRestored(ctx context.Context, part Restored) (int64, e
 	case p.StartOffset() < part.Start && part.Start <= end:
 		_, err = OnDisk(p, func() (*leader, error) { return p.raiseStart(part.Start, ld.epoch, (*log.Log).RaiseStart) })
 	}
+	if err == nil && len(part.Batches) == 0 {
+		_, err = OnDisk(p, func() (none struct{}, _ error) { return none, ld.log.Load().Flush(end) })
+	}
 	return end, err
 }
 

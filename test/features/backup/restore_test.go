@@ -333,9 +333,23 @@ func TestARestoreNeverGuessesAmongClusters(t *testing.T) {
 	t.Log("a cluster that was restored from the last generation of another one takes its place")
 	s = newStore(t)
 	b.backUp(s)
+	successor.restore(s, "--topics older")
+	successor.backUp(s)
+	a.fails("backup restore"+s.from, "--cluster")
 	successor.restore(s, "")
 	successor.produce("orders", "later")
 	successor.backUp(s)
 	successor.restore(s, "--topics orders --as copy")
 	successor.wantRecords("copy", "0:b 1:later")
+}
+
+func TestATopicWithMorePartitionsThanOneRequestCreates(t *testing.T) {
+	kit.SoakOnly(t)
+	source, target, s := start(t), start(t), newStore(t)
+	source.run("topics --create --topic wide --partitions 6000")
+	source.run("topics --alter --topic wide --partitions 10500")
+	kit.Produce(t, source.client(), &kgo.Record{Topic: "wide", Partition: 10499, Value: []byte("last")})
+	source.backUp(s)
+	target.restore(s, "")
+	target.run("consume wide --partition 10499", "last")
 }
