@@ -301,17 +301,20 @@ func newLogOperations() []operation {
 func directoryOperations() []operation {
 	const why = "each copy is flushed, closed and renamed on both disks, side by side; the copies share the checkpoints"
 	moves := limit{fixed: 2*checkpointSyncs + 2*metadataSyncs, each: 16 + checkpointSyncs}
+	// A client sees the last replicas in their new place before both disks have saved their
+	// checkpoints.
+	afterMoves := limit{fixed: nodeStateSyncs + 2*checkpointSyncs}
 	move := func(dir string) func(*syncWorld) { return inOrder(moveTo(dir), awaitMoveTo(dir)) }
 	return []operation{
-		{name: "move replicas", prepare: inOrder(filled(), move(firstDir)), run: move(secondDir), wait: moves, after: nodeState, why: why},
+		{name: "move replicas", prepare: inOrder(filled(), move(firstDir)), run: move(secondDir), wait: moves, after: afterMoves, why: why},
 		{
 			name:    "move flushed replicas that do not start at 0",
 			prepare: inOrder((*syncWorld).deleteRecords, (*syncWorld).produceLater, configure("flush.messages=1")),
-			run:     move(firstDir), wait: moves, after: nodeState, why: why,
+			run:     move(firstDir), wait: moves, after: afterMoves, why: why,
 		},
 		{
 			name: "move busy replicas", prepare: configure("flush.messages=" + never), run: whileProducing(move(secondDir)),
-			wait: moves, after: nodeState, bystander: limit{fixed: 8 + 2*checkpointSyncs},
+			wait: moves, after: afterMoves, bystander: limit{fixed: 8 + 2*checkpointSyncs},
 			why: why + "; a fetcher waits for the last step of a replica that gets records",
 		},
 		{
