@@ -16,6 +16,13 @@ func noVariables(string) string { return "" }
 
 func read(text string) (*File, error) { return readFile("-", strings.NewReader(text), noVariables) }
 
+func TestJSONMayEscapeASlash(t *testing.T) {
+	f, err := read(`{"groups": [{"name": "a\/b\\/c", "settings": {}}]}`)
+	if err != nil || f.cluster.Groups[0].Name != `a/b\/c` {
+		t.Errorf("got %+v and %v, want the group a/b\\/c", f, err)
+	}
+}
+
 func TestFormsThatPeopleSaveMeanTheSame(t *testing.T) {
 	const plain = "topics:\n  - name: \"0123\"\n    partitions: 3\n    settings:\n      cleanup.policy: compact,delete\n      preallocate: \"true\"\n"
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(plain, ""), "\x00") + "\x00"

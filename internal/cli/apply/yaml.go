@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -44,6 +45,9 @@ func (w *walker) fail(n *yaml.Node, format string, args ...any) {
 
 // documents parses the text. It leaves out empty documents.
 func (w *walker) documents(text string) (roots []*yaml.Node) {
+	if json.Valid([]byte(text)) {
+		text = strings.NewReplacer(`\\`, `\\`, `\/`, `/`).Replace(text) // The library lacks this escape.
+	}
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	for {
 		var document yaml.Node
