@@ -124,9 +124,6 @@ func (m *machine) checkMirrorsAreHonoured() *apiError {
 // checkKnowsMirrors refuses the registration of a broker that would accept writes to a mirrored
 // topic.
 func (m *machine) checkKnowsMirrors(features []metadata.RecordFeature) *apiError {
-	if err := m.checkKnowsRestores(features); err != nil {
-		return err
-	}
 	if hasFeature(features, metadata.MirrorFeature) {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -116,7 +117,7 @@ func (m *machine) registration(e env, from Caller, req *kmsg.BrokerRegistrationR
 	if err != nil {
 		return nil, err
 	}
-	if err := m.checkKnowsMirrors(features); err != nil {
+	if err := cmp.Or(m.checkKnowsRestores(features), m.checkKnowsMirrors(features)); err != nil {
 		return nil, err
 	}
 	r := metadata.NewRegisterBrokerRecord()

@@ -7,18 +7,15 @@ import (
 	"gregor/internal/backup/auto"
 	"gregor/internal/broker"
 	"gregor/internal/config"
-	"gregor/internal/network/peer"
 	"gregor/internal/tiered/admin"
 	"gregor/internal/tiered/setup"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // backups is a broker's part in the automatic backup. It is empty without backup.url.
 type backups struct {
 	store   *auto.Store
 	service *auto.Service // nil until newBackups
-	links   []*peer.Links
+	hangUps []func()
 }
 
 // configureBackups reads the settings of the store. It sends no request.
@@ -51,14 +48,9 @@ func (n *Node) newBackups() broker.Backups {
 		return nil
 	}
 	connect := func(purpose string) admin.Client {
-		links := n.brokerDialer().Links(purpose, n.logs.Part("broker"))
-		b.links = append(b.links, links)
-		return func(id int32) kmsg.Requestor {
-			if id == admin.AnyBroker {
-				id = n.NodeID()
-			}
-			return links.To(id)
-		}
+		client, hangUp := n.Connect(purpose)
+		b.hangUps = append(b.hangUps, hangUp)
+		return client
 	}
 	v := n.live.Load()
 	b.service = auto.New(auto.Options{
@@ -82,8 +74,8 @@ func (b *backups) close() {
 	if b.service != nil {
 		b.service.Close()
 	}
-	for _, links := range b.links {
-		links.Close()
+	for _, hangUp := range b.hangUps {
+		hangUp()
 	}
 	if b.store != nil {
 		_ = b.store.Close() // It only closes connections.

@@ -67,6 +67,18 @@ func TestOnlyTheBatchesOfAGenerationAreRestored(t *testing.T) {
 	}
 }
 
+func TestARestoredTombstoneGetsItsTimeAgain(t *testing.T) {
+	builder := record.NewBuilder(record.BuilderOptions{DeleteHorizon: true, DeleteHorizonMs: 5000})
+	builder.Append(1000, []byte("key"), nil)
+	got := record.Batch(new(Generation).Select(Partition{End: 1}, builder.Build()))
+	kit.Must(t, got.CheckCRC())
+	for r, err := range got.Records() {
+		if err != nil || r.Timestamp != 1000 || got.HasDeleteHorizon() {
+			t.Errorf("got the timestamp %d, a horizon: %v, and %v; want 1000 without a horizon", r.Timestamp, got.HasDeleteHorizon(), err)
+		}
+	}
+}
+
 func encrypted(t testing.TB, store *storetest.Memory) *Archive {
 	der := kit.MustGet(x509.MarshalPKCS8PrivateKey(kit.MustGet(rsa.GenerateKey(rand.Reader, 2048))))
 	pair := kit.MustGet(layout.LoadPrivateKey(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})))

@@ -150,8 +150,8 @@ func (g *Generation) Ranges() map[Chain]Range {
 	return ranges
 }
 
-// Select removes, in place, the batches of a piece that do not belong to the generation's
-// partition.
+// Select prepares batches for a restore, in place. It removes the batches of a piece that do not
+// belong to the generation's partition.
 func (g *Generation) Select(p Partition, batches []byte) []byte {
 	kept := batches[:0]
 	for len(batches) > 0 {
@@ -159,6 +159,11 @@ func (g *Generation) Select(p Partition, batches []byte) []byte {
 		lastEpoch, isFenced := g.LastEpochs[b.ProducerID()]
 		isLate := isFenced && b.BaseOffset() >= p.FencedFrom && b.ProducerEpoch() > lastEpoch
 		if !isLate && p.Start < b.NextOffset() && b.BaseOffset() < p.End {
+			if b.HasDeleteHorizon() {
+				// The backup also has the older values of a deleted key. A reader that has seen one
+				// must have the usual time to reach the tombstone, before a cleaner removes both.
+				b.ClearDeleteHorizon()
+			}
 			kept = append(kept, b...) // This copies nothing while all batches are kept.
 		}
 		batches = rest

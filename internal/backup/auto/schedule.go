@@ -60,25 +60,14 @@ func (s *Service) backUpIfDue() error {
 	return s.backUp()
 }
 
-// isNeeded reports whether the cluster has something to back up. A new cluster that has the
-// settings of a lost one must not put an empty or half restored generation in front of the good
-// ones. But the forgotten restore of one topic must not end the backups of the others.
+// isNeeded reports whether the cluster has a topic of users that is not being restored. A new
+// cluster that has the settings of a lost one must not put an empty generation in front of the good
+// ones.
 func (s *Service) isNeeded(image *metadata.Image) bool {
-	isUnfinished := map[string]bool{}
-	for _, m := range image.MirroredTopics() {
-		if m.IsRestoring() {
-			isUnfinished[archive.GenerationOfLabel(m.Restore)] = true
-		}
-	}
-	for topic := range image.ConfigsOf(metadata.TopicConfig) {
-		if _, isRestoring := image.Restoring(topic); isRestoring {
-			return false
-		}
-	}
 	for t := range image.Topics() {
-		m := image.Mirrored(t.Name)
-		isOfRestore := m != nil && isUnfinished[archive.GenerationOfLabel(m.Restore)]
-		if !isOfRestore && !ident.IsOfBrokers(t.Name) && !slices.Contains(s.o.OwnTopics, t.Name) {
+		_, isRestoring := image.Restoring(t.Name)
+		isRestoring = isRestoring || image.Mirrored(t.Name).IsRestoring()
+		if !isRestoring && !ident.IsOfBrokers(t.Name) && !slices.Contains(s.o.OwnTopics, t.Name) {
 			return true
 		}
 	}

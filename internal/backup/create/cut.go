@@ -45,8 +45,10 @@ func (r *run) takeCut(ctx context.Context) (*cut, error) {
 	// The starts are read first, so that the copy notices each record that is deleted after the
 	// cut.
 	starts := offsets{}
-	err := request.Retry(ctx, admin.RetryTimeout, func() error {
-		view, err := r.describeAll(ctx)
+	var view *source.View
+	err := request.Retry(ctx, admin.RetryTimeout, func() (err error) {
+		clear(starts)
+		view, err = r.describeAll(ctx)
 		if err != nil {
 			return err
 		}
@@ -63,6 +65,10 @@ func (r *run) takeCut(ctx context.Context) (*cut, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A topic that was created again meanwhile has nothing to do with the starts of its name.
+	maps.DeleteFunc(starts, func(p ident.TopicPartition, _ int64) bool {
+		return best.view.Topics[p.Topic] == nil || best.view.Topics[p.Topic].ID != view.Topics[p.Topic].ID
+	})
 	best.starts = starts
 	return best, nil
 }

@@ -205,7 +205,7 @@ func (r *reader) fetch(ctx context.Context, offset int64, maxBytes int) (batches
 			r.size.Note(wantedBytes, len(batches), began)
 		}
 		if errors.Is(err, kerr.OffsetOutOfRange) || err == nil && len(batches) == 0 {
-			err = r.explainNoBatch(ctx, offset)
+			err = r.explainNoBatch(ctx, offset, err != nil)
 		}
 		if err != nil {
 			r.leader = -1
@@ -216,7 +216,7 @@ func (r *reader) fetch(ctx context.Context, offset int64, maxBytes int) (batches
 }
 
 // explainNoBatch returns why the leader has no batch for an offset.
-func (r *reader) explainNoBatch(ctx context.Context, offset int64) error {
+func (r *reader) explainNoBatch(ctx context.Context, offset int64, isOutOfRange bool) error {
 	p := ident.TopicPartition{Topic: r.job.Chain.Topic, Partition: r.job.Chain.Partition}
 	start, err := request.ListOffset(ctx, r.client.To(r.leader), p, request.NoEpoch, request.Earliest)
 	if err != nil {
@@ -231,6 +231,9 @@ func (r *reader) explainNoBatch(ctx context.Context, offset int64) error {
 	}
 	if end <= offset {
 		return errOtherLog
+	}
+	if isOutOfRange && r.lastEpoch != request.NoEpoch {
+		return request.ErrDiverged // That is the answer to an epoch above all that the log has had.
 	}
 	return request.Transient(fmt.Errorf("the leader sends no record for offset %d", offset))
 }

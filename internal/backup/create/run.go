@@ -51,7 +51,7 @@ type run struct {
 	restoring []string
 	// hidesTransactions is set for Apache Kafka before 3.0.
 	hidesTransactions bool
-	// checked has the doubted pieces that a round has dealt with.
+	// checked has the doubted pieces that were known when a round planned its jobs.
 	checked      map[archive.Piece]bool
 	restoredFrom []string
 	writtenBytes int64

@@ -60,8 +60,8 @@ func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, err
 	return s, nil
 }
 
-// hasChecked reports whether the last round has compared all doubted pieces of a chain with the
-// log.
+// hasChecked reports whether the jobs of a round have compared all doubted pieces of a chain with
+// the log.
 func (r *run) hasChecked(c *chain) bool {
 	return !slices.ContainsFunc(c.doubted, func(p archive.Piece) bool { return !r.checked[p] })
 }

@@ -56,19 +56,19 @@ func (p *Plan) planDescription(ctx context.Context, target *targetCluster) (err 
 	return p.addDescription(ctx, false)
 }
 
-// isWholeCluster reports whether the restore fills a cluster. It does not if it brings topics back
-// into their own cluster, or if an earlier run has finished. The cluster may be in use then.
+// isWholeCluster reports whether the restore fills a cluster. It does not if the cluster may be in
+// use: if it has an open topic from any restore, or if topics come back into their own cluster. A
+// restore that is continued loses nothing by that, because it has added the description before its
+// first topic.
 func (p *Plan) isWholeCluster(target *targetCluster) bool {
-	if p.o.WithAccess {
-		return true
-	}
-	if p.o.Topics != "" || len(p.Topics) > 0 && len(p.unfinished()) == 0 && !p.Topics[len(p.Topics)-1].isSchemas {
-		return false
+	if p.o.WithAccess || p.o.Topics != "" {
+		return p.o.WithAccess
 	}
 	isSuspect := p.generation.Selection != "" || p.generation.ClusterID == target.ID
 	for name := range target.Topics {
 		isOwn := name == target.schemasTopic || name == target.auditTopic || ident.IsOfBrokers(name)
-		if !isOwn && target.restores[name].State == "" && isSuspect {
+		state := target.restores[name].State
+		if !isOwn && (state == backupwire.Open || state == "" && isSuspect) {
 			return false
 		}
 	}

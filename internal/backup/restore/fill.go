@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -64,10 +65,20 @@ func (p *Plan) fill(ctx context.Context, topics []*Topic, progress *atomic.Int64
 			f.leader, _ = cluster.LeaderOf(f.partition())
 		}
 	}
+	if err := forEach(ctx, fillers, cap(buffers.small), (*filler).fill); err != nil {
+		return err
+	}
+	// A partition that was finished hours ago may have lost records since.
+	fillers = slices.DeleteFunc(fillers, func(f *filler) bool { return f.topic.failure != nil })
+	return forEach(ctx, fillers, cap(buffers.small), (*filler).confirm)
+}
+
+// forEach takes a step for all fillers. A lost object fails only its topic.
+func forEach(ctx context.Context, fillers []*filler, atOnce int, step func(*filler, context.Context) error) error {
 	var mu sync.Mutex
-	return inventory.InParallel(ctx, len(fillers), cap(buffers.small), func(ctx context.Context, i int) error {
+	return inventory.InParallel(ctx, len(fillers), atOnce, func(ctx context.Context, i int) error {
 		f := fillers[i]
-		err := f.fill(ctx)
+		err := step(f, ctx)
 		if archive.IsLost(err) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -80,6 +91,15 @@ func (p *Plan) fill(ctx context.Context, topics []*Topic, progress *atomic.Int64
 		}
 		return nil
 	})
+}
+
+// confirm fills a partition again if it no longer ends where it did.
+func (f *filler) confirm(ctx context.Context) error {
+	err := f.append(ctx, nil, f.log.Start)
+	if errors.Is(err, backupwire.ErrBehind) {
+		return f.fill(ctx)
+	}
+	return err
 }
 
 func (f *filler) partition() tiered.Partition {

@@ -62,33 +62,29 @@ func (s *readSize) noteGivenUp(now time.Time) {
 // SharedSize is the size of requests that several goroutines send over one link. Its zero value is
 // ready, and begins with a size that suits a slow link.
 type SharedSize struct {
-	mu   sync.Mutex
-	size readSize
+	mu sync.Mutex
+	readSize
 }
 
 // Bytes returns how much the next request may move.
 func (s *SharedSize) Bytes() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return max(s.size.bytes, leastReadBytes)
+	return max(s.bytes, leastReadBytes)
 }
 
 // Note adapts the size after a request that was allowed wantedBytes. One that has failed has moved
-// nothing.
+// nothing. The new size follows from that of the request, so that several together count as one.
 func (s *SharedSize) Note(wantedBytes, movedBytes int, began time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := time.Now()
-	// Other requests may have changed the size meanwhile, but this one says nothing about theirs.
-	size := readSize{bytes: wantedBytes, givenUpAt: s.size.givenUpAt}
-	switch took := now.Sub(began); {
+	switch took := time.Since(began); {
 	case took > longestRead:
-		size.noteFull(took, longestRead, now)
-		s.size.bytes = min(s.size.bytes, size.bytes)
+		s.bytes = min(s.bytes, wantedBytes/2)
 	case movedBytes == 0:
-		s.size.noteGivenUp(now)
-	case movedBytes >= wantedBytes/2:
-		size.noteFull(took, longestRead, now)
-		s.size.bytes = max(s.size.bytes, size.bytes)
+		s.bytes = min(s.bytes, wantedBytes)
+		s.noteGivenUp(time.Now())
+	case movedBytes >= wantedBytes/2 && took < longestRead/4 && time.Since(s.givenUpAt) > staysSmall:
+		s.bytes = max(s.bytes, min(wantedBytes*4, mostReadBytes))
 	}
 }

@@ -210,6 +210,13 @@ func (b Batch) SetLogAppendTime(ms int64) {
 	b.sum()
 }
 
+// ClearDeleteHorizon lets the cleaner treat the batch as one that it has not seen, and updates the
+// checksum. The timestamps stay, because they count from the base timestamp whatever that means.
+func (b Batch) ClearDeleteHorizon() {
+	b.put16(attributesAt, b.Attributes()&^AttrDeleteHorizon)
+	b.sum()
+}
+
 // SetMaxTimestamp sets the largest timestamp of the batch, sets its timestamp type to CreateTime,
 // and updates the checksum.
 func (b Batch) SetMaxTimestamp(ms int64) {

@@ -254,3 +254,18 @@ func TestNoBackupLacksTheTopicsThatACLsHideFromTheBrokers(t *testing.T) {
 		t.Errorf("there are %d generations, want none", got)
 	}
 }
+
+func TestABrokerSavesRecordsThatAreOnlyInTieredStorage(t *testing.T) {
+	t.Parallel()
+	c := autoStart(t, kit.ClusterOptions{Nodes: 1, Extra: append(autoKeyPair(t), "remote.log.storage.url="+kit.FileURL(t.TempDir()),
+		"remote.log.manager.task.interval.ms=50", "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=50")})
+	c.tool("topics --create --topic orders --config remote.storage.enable=true --config segment.ms=1 --config local.retention.ms=1")
+	c.produce(0, 10_000)
+	kit.AwaitText(t, func() string { return c.tool("get-offsets --topic orders --time earliest-local") }, "orders:0:1")
+	c.awaitSaved(1)
+
+	t.Log("a lost object is copied again from tiered storage")
+	s := &store{t: t, dir: c.dir}
+	kit.Must(t, os.Remove(s.objects("/orders/")[0]))
+	kit.Until(t, "the object is back", func() bool { return len(s.objects("/orders/")) > 0 && c.writtenKB(1) >= 20 })
+}

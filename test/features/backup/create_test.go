@@ -1,16 +1,21 @@
 package backup
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"gregor/internal/backup/create"
+	"gregor/internal/protocol/request"
+	"gregor/internal/tiered/admin"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestASecondBackupCopiesOnlyTheNewRecords(t *testing.T) {
@@ -97,6 +102,61 @@ func TestALogThatWasRewrittenIsCopiedAnew(t *testing.T) {
 	}
 	target.restore(s, "--topics orders --as before --at "+first.At)
 	target.wantRecords("before", "0:a 1:b")
+}
+
+func TestALogWhoseEpochHasGoneBackIsCopiedAnew(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	broker, older := source.brokers[0], t.TempDir()
+	source.run("topics --create --topic orders")
+	source.produce("orders", "a")
+	kit.Must(t, broker.Stop())
+	kit.Must(t, os.CopyFS(older, os.DirFS(broker.Dir)))
+	for _, word := range []string{"b", "c", "d"} {
+		broker.Restart(t)
+		source.produce("orders", word)
+		source.backUp(s)
+		kit.Must(t, broker.Stop())
+	}
+	kit.Must(t, os.RemoveAll(broker.Dir))
+	kit.Must(t, os.CopyFS(broker.Dir, os.DirFS(older)))
+	broker.Restart(t)
+	source.produce("orders", "w x y z")
+	source.backUp(s)
+	target.restore(s, "")
+	target.wantRecords("orders", "0:a 1:w 2:x 3:y 4:z")
+}
+
+// before returns a client that calls happen before each request.
+func before(client admin.Client, happen func(kmsg.Request)) admin.Client {
+	return func(broker int32) kmsg.Requestor {
+		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+			happen(req)
+			return client(broker).Request(ctx, req)
+		})
+	}
+}
+
+func TestATopicThatIsCreatedAgainDuringTheCutIsSavedWhole(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	c.run("topics --create --topic orders")
+	c.produce("orders", "a b")
+	c.deleteBelow("orders", 2)
+	createAgain := sync.OnceFunc(func() {
+		c.run("topics --delete --topic orders")
+		c.run("topics --create --topic orders")
+		c.produce("orders", "x y z")
+	})
+	o := c.options(s.archive())
+	o.Client = before(o.Client, func(req kmsg.Request) {
+		if req.Key() == int16(kmsg.ListGroups) {
+			createAgain()
+		}
+	})
+	kit.MustGet(create.Run(kit.Context(t), o))
+	c.restore(s, "--topics orders --as copy")
+	c.wantRecords("copy", "0:x 1:y 2:z")
 }
 
 const compacted = "topics --create --topic state --config cleanup.policy=compact --config segment.ms=1 --config min.cleanable.dirty.ratio=0"

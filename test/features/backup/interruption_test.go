@@ -13,6 +13,7 @@ import (
 	"gregor/internal/backup/create"
 	"gregor/internal/backup/restore"
 	"gregor/internal/backup/upkeep"
+	"gregor/internal/metadata/backupwire"
 	"gregor/internal/protocol/request"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/admin"
@@ -167,4 +168,33 @@ func TestARestoreThatIsKilledAfterAnyRequestGoesOn(t *testing.T) {
 			return nil
 		})
 	}
+}
+
+func TestAPartitionThatLosesItsRecordsBeforeTheEndOfTheRestoreIsFilledAgain(t *testing.T) {
+	t.Parallel()
+	source, target, s := start(t), start(t), newStore(t)
+	source.run("topics --create --topic orders")
+	source.produce("orders", "a b")
+	source.backUp(s)
+	// A leader acknowledges the records and their flush, and is then replaced by one that lacks
+	// them.
+	calls, original := 0, connect.Through(target.client())
+	cluster := func(broker int32) kmsg.Requestor {
+		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+			var q backupwire.Question
+			if described, isQuestion := req.(*kmsg.DescribeClusterRequest); isQuestion {
+				q, _ = backupwire.QuestionIn(described)
+			}
+			if q.Kind != backupwire.AskAppend || calls == 2 {
+				return original(broker).Request(ctx, req)
+			}
+			calls++
+			resp := kmsg.NewPtrDescribeClusterResponse()
+			backupwire.Answer{End: 2}.Put(&resp.UnknownTags)
+			return resp, nil
+		})
+	}
+	plan := kit.MustGet(restore.Prepare(kit.Context(t), restore.Options{Client: cluster, Archive: s.archive()}))
+	kit.Must(t, plan.Execute(kit.Context(t), new(atomic.Int64)))
+	target.wantRecords("orders", "0:a 1:b")
 }

@@ -87,6 +87,8 @@ func TestUsersLogInWithTheirOldPasswordsAndKeepTheirLimits(t *testing.T) {
 	t.Log("a single topic does not bring back a permission that was removed since")
 	target.run("acls --remove --force --allow-principal User:alice --topic orders --operation Read")
 	target.run("topics --delete --topic orders")
+	target.restore(s, key, "--with-access", "Restored 1 topic.")
+	target.run("topics --delete --topic orders")
 	target.restore(s, "--topics orders"+key, "--with-access")
 	target.restore(s, key, "Restored 0 topics.", "ACLs: 0.")
 	alice.fails("consume orders", "orders")

@@ -10,7 +10,6 @@ import (
 
 	"gregor/internal/backup/create"
 	"gregor/internal/protocol/request"
-	"gregor/internal/tiered/admin"
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -108,7 +107,7 @@ func TestBusyTransactionsAreWholeAndMatchTheirPositions(t *testing.T) {
 		})
 	}
 	kit.Until(t, "both applications commit", func() bool { return committed["new"].Load() > 3 && committed["old"].Load() > 3 })
-	before := map[string]int64{"new": committed["new"].Load(), "old": committed["old"].Load()}
+	atLeast := map[string]int64{"new": committed["new"].Load(), "old": committed["old"].Load()}
 	// On a busy machine a hold may run out, and the backup then says so.
 	kit.Eventually(t, func() error {
 		if g := source.backUp(s); g.CutProducers > 0 || len(g.Missing) > 0 {
@@ -120,7 +119,7 @@ func TestBusyTransactionsAreWholeAndMatchTheirPositions(t *testing.T) {
 
 	target.restore(s, "")
 	counts := target.counts()
-	for name, least := range before {
+	for name, least := range atLeast {
 		first, second, position := int64(counts[0][name]), int64(counts[1][name]), target.position(name, "in")
 		if first != second || position != first || first < least {
 			t.Errorf("application %s has the outputs %d and %d at position %d, want all equal, and at least %d", name, first, second,
@@ -132,19 +131,15 @@ func TestBusyTransactionsAreWholeAndMatchTheirPositions(t *testing.T) {
 // withoutHold returns options whose brokers hold no transaction back, as those of Apache Kafka do
 // not. happen is called before each question for the end of the last output.
 func withoutHold(o create.Options, happen func()) create.Options {
-	original := o.Client
-	o.Client = admin.Client(func(broker int32) kmsg.Requestor {
-		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-			switch req := req.(type) {
-			case *kmsg.DescribeClusterRequest:
-				req.UnknownTags = kmsg.Tags{}
-			case *kmsg.ListOffsetsRequest:
-				if len(req.Topics) == 1 && req.Topics[0].Topic == outputs[1] && req.Topics[0].Partitions[0].Timestamp == request.Latest {
-					happen()
-				}
+	o.Client = before(o.Client, func(req kmsg.Request) {
+		switch req := req.(type) {
+		case *kmsg.DescribeClusterRequest:
+			req.UnknownTags = kmsg.Tags{}
+		case *kmsg.ListOffsetsRequest:
+			if len(req.Topics) == 1 && req.Topics[0].Topic == outputs[1] && req.Topics[0].Partitions[0].Timestamp == request.Latest {
+				happen()
 			}
-			return original(broker).Request(ctx, req)
-		})
+		}
 	})
 	return o
 }

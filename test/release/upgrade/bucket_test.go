@@ -94,10 +94,10 @@ func (a *archive) saveBackup() {
 
 // restoreWith kills the node and starts an empty one. It then restores the topic and the group's
 // offsets from the bucket. Both the new node and the restore tool run the given binary.
-func (a *archive) restoreWith(binary string) {
+func (a *archive) restoreWith(binary, family string, options ...string) {
 	a.nodes[0].Kill()
 	a.site = startNode(a.t, release{binary: binary}, tieringSettings(a.bucket)...)
-	kit.Must(a.t, run("", binary, append([]string{"tiered", "restore"}, a.command("--execute")...)...))
+	kit.Must(a.t, run("", binary, append([]string{family, "restore"}, append(a.command("--execute"), options...)...)...))
 	offsets, err := kadm.NewClient(a.connect()).FetchOffsets(kit.Context(a.t), archiveGroup)
 	kit.Must(a.t, err)
 	if got := offsets[archiveTopic][0].At; got != int64(len(a.records)) {
@@ -108,13 +108,16 @@ func (a *archive) restoreWith(binary string) {
 
 // TestBucketOfAReleaseIsRestored checks restores across versions. First the current version
 // restores from a bucket that an old release wrote. It then writes to the bucket, and the old
-// release must be able to restore from it.
+// release must be able to restore from it. At last gregor backup restores what that one has
+// written.
 func TestBucketOfAReleaseIsRestored(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
-		a.restoreWith(kit.Binary(t))
+		a.restoreWith(kit.Binary(t), "tiered")
 		a.saveBackup()
-		a.restoreWith(old.binary)
+		a.restoreWith(old.binary, "tiered")
+		a.saveBackup()
+		a.restoreWith(kit.Binary(t), "backup", "--from", kit.FileURL(a.bucket))
 	})
 }
 
