@@ -3,6 +3,7 @@ package spec
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"gregor/internal/auth/acl"
@@ -13,7 +14,7 @@ import (
 // String returns the binding in words, as in "allow User:a READ on topic orders".
 func (a ACL) String() string {
 	text := fmt.Sprintf("%s %s %s on %s", strings.ToLower(a.Permission), quoteIfOdd(a.Principal), a.Operation, strings.ToLower(a.Resource))
-	if a.Pattern == kmsg.ACLResourcePatternTypePrefixed.String() {
+	if a.isPrefixed() {
 		text += " prefix"
 	}
 	if !a.isOnCluster() {
@@ -28,6 +29,51 @@ func (a ACL) String() string {
 func (a ACL) isOnCluster() bool { return a.Resource == kmsg.ACLResourceTypeCluster.String() }
 
 func (a ACL) denies() bool { return a.Permission == kmsg.ACLPermissionTypeDeny.String() }
+
+func (a ACL) isOnTopic() bool { return a.Resource == kmsg.ACLResourceTypeTopic.String() }
+
+func (a ACL) isPrefixed() bool { return a.Pattern == kmsg.ACLResourcePatternTypePrefixed.String() }
+
+func (a ACL) isWildcard() bool { return a.Name == "*" && !a.isPrefixed() }
+
+// includes reports whether the binding is for an operation, or for all.
+func (a ACL) includes(op kmsg.ACLOperation) bool {
+	return a.Operation == op.String() || a.Operation == kmsg.ACLOperationAll.String()
+}
+
+// isFor reports whether the binding applies to a principal.
+func (a ACL) isFor(principal string) bool { return a.Principal == principal || a.Principal == "User:*" }
+
+// covers reports whether the pattern of the binding matches a name.
+func (a ACL) covers(name string) bool {
+	return a.isWildcard() || a.Name == name || a.isPrefixed() && strings.HasPrefix(name, a.Name)
+}
+
+// limits reports whether a is a denial that may take something from the permission b. It ignores
+// the hosts, and assumes that any permission implies those to describe.
+func (a ACL) limits(b ACL) bool {
+	all := kmsg.ACLOperationAll.String()
+	sharesOperation := a.Operation == b.Operation || a.Operation == all || b.Operation == all ||
+		a.includes(kmsg.ACLOperationDescribe) || a.includes(kmsg.ACLOperationDescribeConfigs)
+	return a.denies() && !b.denies() && sharesOperation && a.Resource == b.Resource &&
+		(a.covers(b.Name) || b.covers(a.Name)) && (a.isFor(b.Principal) || b.isFor(a.Principal))
+}
+
+// whyUnmatched says why no request will match the binding as its author has meant it, or returns
+// "". Clusters accept such bindings.
+func (a ACL) whyUnmatched() string {
+	_, notAddress := netip.ParseAddr(a.Host)
+	kind, name, _ := strings.Cut(a.Principal, ":")
+	switch {
+	case notAddress != nil && a.Host != "*" && !strings.Contains(a.Host, "/"):
+		return "a host must be an IP address, a range such as 10.0.0.0/24, or *"
+	case kind != "User" && strings.EqualFold(kind, "User"):
+		return "the type of a principal is case-sensitive; write User:" + name
+	case strings.HasSuffix(a.Name, "*") && !a.isWildcard():
+		return "* is a wildcard only as a whole literal name; for a prefix, leave it out and write pattern: prefixed"
+	}
+	return ""
+}
 
 // compare sorts by principal, and puts bindings next to each other that differ only in the
 // operation.

@@ -18,7 +18,8 @@ type Counts struct{ Settings, Groups, ACLs, Quotas int }
 //
 // The conflicts are sentences about what Add leaves out: what exists with another value, what the
 // cluster refuses, and defaults that would remove records of the cluster's topics sooner. If a
-// denial cannot be created, Add fails before it creates the permissions.
+// denial cannot be created, Add fails before it creates the permissions that it limits. Only those
+// for Alter on the cluster are created in any case, so that nobody is locked out.
 func Add(ctx context.Context, client Client, c *Cluster, execute bool) (added Counts, conflicts []string, err error) {
 	s, err := connect(ctx, client)
 	if err != nil {

@@ -1,6 +1,13 @@
 package spec
 
-import "strings"
+import (
+	"errors"
+	"strings"
+
+	"gregor/internal/config"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+)
 
 // Place names an entry of a description, or one of its values.
 type Place struct {
@@ -59,6 +66,8 @@ type Change struct {
 	To   string `json:"to,omitempty"`
 	// Loss says how the change can remove records.
 	Loss string `json:"data_loss,omitempty"`
+	// Warning says what else follows from the change.
+	Warning string `json:"warning,omitempty"`
 	// Kept says why something that the description lacks is never removed.
 	Kept string `json:"kept,omitempty"`
 	// Refusal says why the change cannot be made.
@@ -72,8 +81,19 @@ type Change struct {
 	acl   *ACL
 	quota *Quota
 	user  *User
-	// isLate puts a change of a topic after those of the cluster's settings.
+	// isLate puts a change of a topic after those of the cluster's settings, and a permission or a
+	// new user after the denials on the cluster.
 	isLate bool
+	// hasExisted is set if a topic that was to be created was there already.
+	hasExisted bool
 	// err is the cluster's last answer.
 	err error
+}
+
+// LacksBrokers reports whether the change is refused because too few brokers run.
+func (c *Change) LacksBrokers() bool { return errors.Is(c.err, kerr.InvalidReplicationFactor) }
+
+// LiftsProtection reports whether the change ends a topic's deletion.protection.
+func (c *Change) LiftsProtection() bool {
+	return c.Part == Topics && c.Key == config.DeletionProtectionKey && config.IsTrue(c.From)
 }

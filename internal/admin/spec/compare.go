@@ -37,6 +37,7 @@ func compare(has *Reading, wanted *Cluster) []*Change {
 	for _, change := range c.changes {
 		change.Refusal = cmp.Or(has.Lacks[change.Part], change.Refusal)
 	}
+	delayAfterDenials(has, c.changes)
 	return c.changes
 }
 

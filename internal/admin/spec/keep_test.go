@@ -2,6 +2,7 @@ package spec
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -69,5 +70,35 @@ func TestDenialsComeFirstAndTheClustersACLsShareTheLastRequest(t *testing.T) {
 	}
 	if want := [][]ACL{{wanted[3]}, {wanted[1]}, {wanted[2], wanted[0]}}; !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("got the requests %v, want %v", got, want)
+	}
+}
+
+func TestNobodyGainsAccessHalfway(t *testing.T) {
+	cluster := func(permission, principal, operation string) ACL {
+		return binding(permission, principal, operation, "CLUSTER", "kafka-cluster")
+	}
+	has := &Reading{Cluster: Cluster{ACLs: []ACL{cluster("DENY", "User:x", "CREATE"), cluster("ALLOW", "User:x", "CREATE")}}}
+	changes := compare(has, &Cluster{
+		Users: []User{{Name: "a"}, {Name: "b"}},
+		ACLs: []ACL{
+			binding("DENY", "User:a", "READ", "TOPIC", "t"), cluster("ALLOW", "User:*", "CREATE"), cluster("DENY", "User:b", "CREATE"),
+		},
+	})
+	var got []string
+	for _, st := range steps() {
+		for _, batch := range st.batches(changes) {
+			var names []string
+			for _, u := range batch {
+				names = append(names, u[0].Name)
+			}
+			got = append(got, strings.Join(names, ", "))
+		}
+	}
+	want := []string{
+		"deny User:a READ on topic t", "a", "deny User:b CREATE on cluster", "allow User:* CREATE on cluster", "b",
+		"allow User:x CREATE on cluster, deny User:x CREATE on cluster",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got the requests %q, want %q", got, want)
 	}
 }

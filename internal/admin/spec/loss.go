@@ -7,10 +7,12 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
+	"gregor/internal/metadata/trash"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,6 +21,7 @@ import (
 const (
 	uncleanKey = "unclean.leader.election.enable"
 	trashKey   = metadata.TrashRetentionKey
+	trashLoss  = "deleted topics leave the trash sooner"
 )
 
 // layers has the settings of one broker by their source.
@@ -109,7 +112,48 @@ func (s *session) findLosses(ctx context.Context, has *Reading, changes []*Chang
 		}
 	}
 	markLosses(has, changes, brokers)
-	return nil
+	for _, c := range changes {
+		if c.Part == Settings && c.Key == trashKey && c.Loss == "" {
+			c.Loss = s.lossInTrash(ctx, c, brokers)
+		}
+	}
+	return ctx.Err()
+}
+
+// lossInTrash returns how a change of the trash's default can remove the topics that are in it, or
+// "". The running brokers do not tell that: the cluster uses the longest time of all nodes, also of
+// controllers and of brokers that are down.
+func (s *session) lossInTrash(ctx context.Context, c *Change, brokers []layers) string {
+	nextMs := milliseconds(c.To)
+	if c.Action == Alter && nextMs >= milliseconds(c.From) {
+		return ""
+	}
+	if c.Action == Remove {
+		for _, b := range brokers {
+			nextMs = max(nextMs, milliseconds(b.value(trashKey, []*Change{c})))
+		}
+	}
+	var topics []trash.Topic
+	err := request.Retry(ctx, patience, func() (err error) {
+		if !s.supports(kmsg.DescribeCluster, 0) {
+			return trash.ErrUnsupported
+		}
+		topics, err = trash.List(ctx, s.to(anyBroker))
+		return err
+	})
+	if err != nil {
+		return fmt.Sprintf("deleted topics may leave the trash sooner, which cannot be read: %v", err)
+	}
+	if slices.ContainsFunc(topics, func(t trash.Topic) bool { return t.ExpiresMs-t.DeletedMs > nextMs }) {
+		return trashLoss
+	}
+	return ""
+}
+
+// milliseconds returns 0 for a text that is no number.
+func milliseconds(text string) int64 {
+	ms, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
+	return ms
 }
 
 // defaults is what topics inherit on one broker, before and after the cluster's settings change.
@@ -141,13 +185,13 @@ func markLosses(has *Reading, changes []*Change, brokers []layers) {
 		if !slices.Contains(known, d) {
 			known = append(known, d)
 		}
-		was, _ := strconv.ParseInt(b.value(trashKey, nil), 10, 64)
-		if is, _ := strconv.ParseInt(b.value(trashKey, ofCluster), 10, 64); is < was {
-			markLoss(ofCluster, []string{trashKey}, "deleted topics leave the trash sooner")
+		if milliseconds(b.value(trashKey, ofCluster)) < milliseconds(b.value(trashKey, nil)) {
+			markLoss(ofCluster, []string{trashKey}, trashLoss)
 		}
 	}
 	topics := has.Topics
-	if len(has.Missing) > 0 {
+	// A topic whose settings cannot be read is listed without any, so it inherits everything too.
+	if has.HidesTopics() {
 		topics = append(slices.Clone(topics), Topic{Name: "(hidden)"})
 	}
 	inheriting := map[config.Removal][]string{}
@@ -188,8 +232,8 @@ func markLoss(changes []*Change, keys []string, loss string) (isMarked bool) {
 //
 // The topic's settings and the cluster's change in two requests, and retention also runs between
 // them, or after an interruption. A topic that gets its own retention must change before a default
-// is lowered, and one that gives it up must change after a default is raised. So removalIn also
-// chooses the order, and counts a loss if both orders have one.
+// is lowered, and one that gives it up must change after a default is raised. The same holds for
+// unclean elections. So removalIn also chooses the order, and counts a loss if both have one.
 func removalIn(t Topic, changes []*Change, brokers []defaults) *config.Removal {
 	next := t.Settings
 	if len(changes) > 0 {
@@ -197,13 +241,17 @@ func removalIn(t Topic, changes []*Change, brokers []defaults) *config.Removal {
 	}
 	var atEnd, ifEarly, ifLate *config.Removal
 	for _, d := range brokers {
-		before := d.before.With(t.Settings)
-		atEnd = cmp.Or(atEnd, config.RemovesSooner(before, d.after.With(next)))
-		ifEarly = cmp.Or(ifEarly, config.RemovesSooner(before, d.before.With(next)))
-		ifLate = cmp.Or(ifLate, config.RemovesSooner(before, d.after.With(t.Settings)))
-		if config.IsTrue(cmp.Or(next[uncleanKey], d.isUnclean)) && !config.IsTrue(cmp.Or(t.Settings[uncleanKey], d.wasUnclean)) {
-			atEnd = cmp.Or(atEnd, &config.Removal{Key: uncleanKey, Before: "false", After: "true"})
+		wasUnclean := config.IsTrue(cmp.Or(t.Settings[uncleanKey], d.wasUnclean))
+		removalWith := func(own map[string]string, cleanup config.Cleanup, unclean string) *config.Removal {
+			removal := config.RemovesSooner(d.before.With(t.Settings), cleanup.With(own))
+			if removal == nil && !wasUnclean && config.IsTrue(cmp.Or(own[uncleanKey], unclean)) {
+				return &config.Removal{Key: uncleanKey, Before: "false", After: "true"}
+			}
+			return removal
 		}
+		atEnd = cmp.Or(atEnd, removalWith(next, d.after, d.isUnclean))
+		ifEarly = cmp.Or(ifEarly, removalWith(next, d.before, d.wasUnclean))
+		ifLate = cmp.Or(ifLate, removalWith(t.Settings, d.after, d.isUnclean))
 	}
 	for _, c := range changes {
 		c.isLate = ifEarly != nil && ifLate == nil

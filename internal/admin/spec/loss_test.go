@@ -41,6 +41,8 @@ func TestChangesThatCanRemoveRecordsAreFound(t *testing.T) {
 		{name: "another spelling", topic: [2]string{"cleanup.policy=compact,delete", "cleanup.policy=delete,compact"}},
 		{name: "tiering off", topic: [2]string{"remote.storage.enable=true", "remote.storage.enable=false"}, want: "remote.storage.enable"},
 		{name: "unclean elections", cluster: [2]string{"", uncleanKey + "=true"}, want: uncleanKey},
+		{name: "clean elections move to the default", cluster: [2]string{uncleanKey + "=true", uncleanKey + "=false"},
+			topic: [2]string{uncleanKey + "=false", ""}, want: "late"},
 		{name: "a shorter trash", cluster: [2]string{trashKey + "=5", ""}, want: trashKey},
 	} {
 		cluster := func(i int) Cluster {

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -54,6 +55,9 @@ func NewPlan(ctx context.Context, client Client, wanted *Cluster, o Options) (*P
 	// The topics are needed in any case, because they inherit the cluster's settings.
 	parts := *wanted
 	parts.Topics = []Topic{}
+	if o.Prune && wanted.Users != nil {
+		parts.ACLs = []ACL{} // They tell which users the brokers may log in as.
+	}
 	has, err := s.read(ctx, ReadOptions{Effective: true}, &parts)
 	if err != nil {
 		return nil, err
@@ -63,7 +67,7 @@ func NewPlan(ctx context.Context, client Client, wanted *Cluster, o Options) (*P
 		return nil, err
 	}
 	if o.Prune {
-		if err := s.markKept(ctx, has, all, o.Caller); err != nil {
+		if err := s.markKept(ctx, has, wanted, all, o.Caller); err != nil {
 			return nil, err
 		}
 	}
@@ -75,17 +79,45 @@ func NewPlan(ctx context.Context, client Client, wanted *Cluster, o Options) (*P
 			p.Changes = append(p.Changes, c)
 		}
 	}
+	p.refuseIdleDenials()
 	p.comparePasswords(ctx, has, o)
 	if err := s.findLosses(ctx, has, p.Changes); err != nil {
 		return nil, err
 	}
-	return p, p.validate(ctx, o)
+	if err := p.validate(ctx, o); err != nil {
+		return nil, err
+	}
+	p.explainProtections()
+	return p, nil
+}
+
+// refuseIdleDenials refuses new denials that would not protect what their author thinks. Those that
+// the cluster has already are no mistake, so that an export matches its cluster.
+func (p *Plan) refuseIdleDenials() {
+	for _, c := range p.Changes {
+		if c.Part == ACLs && c.Action == Create && c.acl.denies() && c.acl.whyUnmatched() != "" {
+			c.Refusal, c.IsMistake = "it would deny nothing: "+c.acl.whyUnmatched(), true
+		}
+	}
+}
+
+// explainProtections replaces the cluster's advice to lift a protection, if the plan does that.
+func (p *Plan) explainProtections() {
+	refused := p.Refused()
+	for _, lift := range lists.Filter(p.Changes, (*Change).LiftsProtection) {
+		for _, c := range refused {
+			if errors.Is(c.err, kerr.PolicyViolation) && strings.Contains(c.Refusal, "Topic "+lift.Name+" has "+lift.Key) {
+				c.Refusal = fmt.Sprintf("topic %s is still protected, so this takes two applies: first only %s: false, then the rest",
+					lift.Name, lift.Key)
+			}
+		}
+	}
 }
 
 // checkVisible fails if the user may not see something that the description has. It would look like
 // something that the cluster lacks.
 func (s *session) checkVisible(ctx context.Context, has *Reading, wanted *Cluster, changes []*Change) error {
-	for _, part := range []Part{Settings, Groups, ACLs, Quotas, Users} {
+	for _, part := range []Part{Settings, Groups, Users, ACLs, Quotas} {
 		if reason := has.hides(Place{Part: part}); reason != "" {
 			return fmt.Errorf("cannot compare the %s: %s", part, reason)
 		}
@@ -108,7 +140,7 @@ func (s *session) checkVisible(ctx context.Context, has *Reading, wanted *Cluste
 			absent = append(absent, c.Name)
 		}
 	}
-	if len(has.Missing) == 0 || len(absent) == 0 {
+	if len(absent) == 0 || !has.HidesTopics() {
 		return nil
 	}
 	_, err := ask(ctx, s.to(anyBroker), request.NewMetadata(absent...), func(a *kmsg.MetadataResponse) error {
@@ -191,7 +223,7 @@ func (p *Plan) Losses() []*Change {
 // LacksBrokers reports whether the plan is refused only because too few brokers run.
 func (p *Plan) LacksBrokers() bool {
 	refused := p.Refused()
-	hasOtherCause := func(c *Change) bool { return !errors.Is(c.err, kerr.InvalidReplicationFactor) }
+	hasOtherCause := func(c *Change) bool { return !c.LacksBrokers() }
 	return len(refused) > 0 && !slices.ContainsFunc(refused, hasOtherCause)
 }
 
@@ -212,21 +244,33 @@ func (p *Plan) Execute(ctx context.Context, allowLoss bool) error {
 	return p.awaitVisible(ctx)
 }
 
-// awaitVisible waits until a second comparison would find none of the changes.
+// awaitVisible waits until a second comparison would find none of the changes. It fails if somebody
+// else has created a topic of the plan differently.
 func (p *Plan) awaitVisible(ctx context.Context) error {
-	isDone := map[Place]bool{}
+	isDone, existed := map[Place]bool{}, map[Place]*Change{}
 	for _, c := range p.Changes {
 		isDone[c.Place] = true
+		if c.hasExisted {
+			existed[c.Place] = c
+		}
 	}
-	return request.Retry(ctx, settleTime, func() error {
+	var overtaken error
+	err := request.Retry(ctx, settleTime, func() error {
 		has, err := p.session.read(ctx, ReadOptions{}, p.wanted)
 		if err != nil {
 			return ctx.Err() // The changes may have ended the caller's login.
 		}
 		for _, c := range compare(has, p.wanted) {
+			creation := existed[Place{Part: c.Part, Name: c.Name}]
+			switch {
 			// New ACLs may hide anything from a caller who is no super user.
-			if isDone[c.Place] && len(has.Missing) == 0 {
+			case has.hides(c.Place) != "", has.secrets[c.Place], c.Part == Topics && c.Key == "" && has.HidesTopics():
+			case isDone[c.Place]:
 				return request.Transient(fmt.Errorf("the cluster has accepted all changes, but %s still differs", c.Place))
+			case creation != nil && c.Action != Remove:
+				creation.IsDone = false
+				// Waiting does not help, but a new plan does.
+				overtaken = request.Transient(fmt.Errorf("%s differs, because a client has created the topic meanwhile", c.Place))
 			}
 		}
 		offset, brokers := request.MetadataOffset(ctx, p.session.client(anyBroker))
@@ -237,4 +281,5 @@ func (p *Plan) awaitVisible(ctx context.Context) error {
 		request.AwaitMetadata(ctx, offset, all)
 		return nil
 	})
+	return cmp.Or(err, overtaken)
 }

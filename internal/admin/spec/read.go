@@ -51,13 +51,36 @@ type Reading struct {
 
 	brokers []int32
 	denied  map[Place]string // denied has the reasons for the parts, topics and groups that are missing.
+	secrets map[Place]bool
+	// hidesGroups is set if the reading has only the groups that were asked for by name.
+	hidesGroups bool
 }
 
 // Missing is something that the cluster may have, but has not told.
 type Missing struct {
-	Part   string // such as "ACLs", or "the settings of topic x"
+	Kind   MissingKind
+	Part   Part
+	What   string // such as "ACLs", or "the settings of topic x"
 	Topic  string // set if it concerns one topic
 	Reason string
+}
+
+// MissingKind says why something is missing.
+type MissingKind int
+
+const (
+	// Denied is a part, or the settings of a topic or a group, that the user may not read.
+	Denied MissingKind = iota
+	// Hidden are the topics that a cluster silently leaves out, because the user may not see them.
+	Hidden
+	// Secret are settings whose values nobody can read: secrets, and those that a broker does not
+	// know.
+	Secret
+)
+
+// HidesTopics reports whether the cluster may have topics that the reading lacks.
+func (r *Reading) HidesTopics() bool {
+	return !r.Has(Topics) || slices.ContainsFunc(r.Missing, func(m Missing) bool { return m.Kind == Hidden })
 }
 
 // Has reports whether the reading tells about a part, although single entries may be missing.
@@ -91,7 +114,8 @@ type reader struct {
 
 // read reads the parts that are needed for a comparison with wanted, or all if it is nil.
 func (s *session) read(ctx context.Context, o ReadOptions, wanted *Cluster) (*Reading, error) {
-	r := reader{session: s, options: o, Reading: &Reading{Lacks: map[Part]string{}, denied: map[Place]string{}}}
+	r := reader{session: s, options: o}
+	r.Reading = &Reading{Lacks: map[Part]string{}, denied: map[Place]string{}, secrets: map[Place]bool{}}
 	all := wanted == nil
 	if all {
 		wanted = &Cluster{}
@@ -133,7 +157,7 @@ func (s *session) read(ctx context.Context, o ReadOptions, wanted *Cluster) (*Re
 }
 
 func (r *reader) deny(at Place, name, permission string) {
-	missing := Missing{Part: name, Reason: "the user needs " + permission}
+	missing := Missing{Kind: Denied, Part: at.Part, What: name, Reason: "the user needs " + permission}
 	if at.Part == Topics {
 		missing.Topic = at.Name
 	}

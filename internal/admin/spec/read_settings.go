@@ -94,6 +94,7 @@ func (r *reader) own(at Place, described []request.Config) (settings map[string]
 		k := config.Lookup(at.Part.scope(), c.Name)
 		if c.IsSensitive || c.Value == nil || k != nil && k.Sensitive() {
 			secrets = append(secrets, c.Name)
+			r.secrets[Place{at.Part, at.Name, c.Name}] = true
 			continue
 		}
 		if settings == nil {
@@ -103,7 +104,8 @@ func (r *reader) own(at Place, described []request.Config) (settings map[string]
 	}
 	if len(secrets) > 0 {
 		slices.Sort(secrets)
-		missing := Missing{Part: "secret settings", Reason: fmt.Sprintf("%s does not reveal %s", at.Resource(), words.Enumerate(secrets))}
+		reason := fmt.Sprintf("%s does not reveal %s", at.Resource(), words.Enumerate(secrets))
+		missing := Missing{Kind: Secret, Part: at.Part, What: "secret settings", Reason: reason}
 		if at.Part == Topics {
 			missing.Topic = at.Name
 		}
@@ -125,6 +127,7 @@ func (r *reader) readGroups(ctx context.Context) error {
 	if err != nil && !(request.IsDenial(err) && len(r.groups) > 0) {
 		return err
 	}
+	r.hidesGroups = err != nil
 	for _, g := range r.groups {
 		names[g.Name] = true
 	}

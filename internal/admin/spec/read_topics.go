@@ -140,8 +140,9 @@ func (r *reader) probeTopics(ctx context.Context) error {
 	}
 	resp, err := ask(ctx, r.to(anyBroker), request.NewMetadata(ident.ProbeTopic), func(*kmsg.MetadataResponse) error { return nil })
 	if err == nil && len(resp.Topics) == 1 && resp.Topics[0].ErrorCode == kerr.TopicAuthorizationFailed.Code {
-		hidden := Missing{Part: "any topics that are hidden from the user", Reason: "the user needs Describe on all topics"}
-		r.Missing = append(r.Missing, hidden)
+		r.Missing = append(r.Missing, Missing{
+			Kind: Hidden, Part: Topics, What: "any topics that are hidden from the user", Reason: "the user needs Describe on all topics",
+		})
 	}
 	return err
 }

@@ -67,6 +67,9 @@ func (s *session) createTopics(ctx context.Context, units []unit, validateOnly b
 	}
 	named := byName(units)
 	for _, result := range resp.Topics {
+		for _, c := range named[result.Topic] {
+			c.hasExisted = result.ErrorCode == kerr.TopicAlreadyExists.Code
+		}
 		named[result.Topic].answer(unless(kerr.TopicAlreadyExists, result.ErrorCode), result.ErrorMessage)
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/protocol/request"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A controller refuses a request that makes it write more than 10,000 records.
@@ -49,9 +51,11 @@ type step struct {
 
 // steps returns the order of the changes.
 //
-// ACLs come last, and those on the cluster after all others: only they decide whether the caller
-// may go on changing ACLs. Denials are created before permissions and removed after them, so that
-// nobody gains access halfway.
+// Denials are created before users and permissions, and removed after permissions, so that nobody
+// gains access halfway. ACLs on the cluster come after all others, and denials and permissions
+// share a request there: they decide whether the caller may go on, and with
+// allow.everyone.if.no.acl.found any first one locks it out. For exceptions, see
+// [delayAfterDenials].
 func steps() []step {
 	isTopicSetting := func(c *Change) bool {
 		return c.Part == Topics && !slices.Contains([]string{"", PartitionsKey, ReplicasKey}, c.Key)
@@ -69,29 +73,51 @@ func steps() []step {
 		{func(c *Change) bool { return c.Part == Quotas }, (*session).alterQuotas, true},
 		{isTopic(Remove, ""), (*session).deleteTopics, false},
 	}
-	// A request may name a user only once.
-	for _, removes := range []bool{false, true} {
+	users := func(removes, isLate bool) (each []step) {
+		// A request may name a user only once.
 		for _, mechanism := range Mechanisms[1:] {
-			takes := func(c *Change) bool { return c.Part == Users && c.Key == mechanism && (c.Action == Remove) == removes }
-			all = append(all, step{takes: takes, send: (*session).alterUsers})
+			takes := func(c *Change) bool {
+				return c.Part == Users && c.Key == mechanism && (c.Action == Remove) == removes && c.isLate == isLate
+			}
+			each = append(each, step{takes: takes, send: (*session).alterUsers})
 		}
+		return each
 	}
-	elsewhere := func(action Action, denies bool) func(*Change) bool {
-		return func(c *Change) bool {
-			return c.Part == ACLs && c.Action == action && !c.acl.isOnCluster() && c.acl.denies() == denies
+	acls := func(action Action, takes func(*Change) bool) []step {
+		st := step{takes: func(c *Change) bool { return c.Part == ACLs && c.Action == action && takes(c) }, send: (*session).createACLs}
+		if action == Remove {
+			st.send = (*session).deleteACLs
 		}
+		return []step{st}
 	}
-	onCluster := func(action Action) func(*Change) bool {
-		return func(c *Change) bool { return c.Part == ACLs && c.Action == action && c.acl.isOnCluster() }
-	}
-	return append(all,
-		step{takes: elsewhere(Create, true), send: (*session).createACLs},
-		step{takes: elsewhere(Create, false), send: (*session).createACLs},
-		step{takes: elsewhere(Remove, false), send: (*session).deleteACLs},
-		step{takes: elsewhere(Remove, true), send: (*session).deleteACLs},
-		step{takes: onCluster(Create), send: (*session).createACLs},
-		step{takes: onCluster(Remove), send: (*session).deleteACLs},
+	denial := func(c *Change) bool { return !c.acl.isOnCluster() && c.acl.denies() }
+	permission := func(c *Change) bool { return !c.acl.isOnCluster() && !c.acl.denies() }
+	onCluster := func(c *Change) bool { return c.acl.isOnCluster() && !c.isLate }
+	late := func(c *Change) bool { return c.isLate }
+	return slices.Concat(all,
+		acls(Create, denial), users(false, false), users(true, false),
+		acls(Create, permission), acls(Remove, permission), acls(Remove, denial),
+		acls(Create, onCluster), acls(Create, late), users(false, true), acls(Remove, onCluster),
 	)
+}
+
+// delayAfterDenials makes new users and permissions wait for the new denials on the cluster that
+// limit them. A permission for Alter cannot wait, because the caller may need it to go on.
+func delayAfterDenials(has *Reading, changes []*Change) {
+	for _, denial := range changes {
+		if denial.Part != ACLs || denial.Action != Create || !denial.acl.isOnCluster() || !denial.acl.denies() {
+			continue
+		}
+		for _, c := range changes {
+			switch {
+			case c.Action != Create:
+			case c.Part == ACLs && denial.acl.limits(*c.acl) && !c.acl.includes(kmsg.ACLOperationAlter):
+				c.isLate = true
+			case c.Part == Users && denial.acl.isFor("User:"+c.Name):
+				c.isLate = !slices.ContainsFunc(has.Users, func(u User) bool { return u.Name == c.Name })
+			}
+		}
+	}
 }
 
 // batches divides the changes of a step into requests.
@@ -107,7 +133,8 @@ func (st step) batches(changes []*Change) (batches [][]unit) {
 		units = append(units, unit{c})
 	}
 	if len(units) > 0 && units[0][0].Part == ACLs {
-		slices.SortStableFunc(units, func(a, b unit) int { return lists.FalseFirst(b[0].acl.denies(), a[0].acl.denies()) })
+		widens := func(u unit) bool { return u[0].acl.denies() == (u[0].Action == Remove) }
+		slices.SortStableFunc(units, func(a, b unit) int { return lists.FalseFirst(widens(a), widens(b)) })
 	}
 	records := recordsAtOnce
 	for _, u := range units {

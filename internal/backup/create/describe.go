@@ -16,9 +16,6 @@ import (
 	"gregor/internal/tiered/admin"
 )
 
-// secretSettings is what package spec calls the settings that DescribeConfigs hides.
-const secretSettings = "secret settings"
-
 // describe returns the generation of a cut, with the settings, but still without the positions.
 // spoiled says that the topics have changed since the cut.
 func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoiled, _ error) {
@@ -34,13 +31,16 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 	g.RestoredFrom = r.restoredFrom
 	for _, m := range reading.Missing {
 		switch {
+		case m.Kind == spec.Secret && m.Topic == "": // See addSecrets.
+		case m.Kind == spec.Secret:
+			g.Missing = append(g.Missing, fmt.Sprintf("The backup lacks secret or unknown settings: %s.", m.Reason))
 		case m.Topic != "" && r.matches(m.Topic):
 			// A restore without them could apply a retention that deletes the records.
-			return nil, nil, fmt.Errorf("%s cannot be read: %s. Correct that, or leave the topic out with --topics", m.Part, m.Reason)
+			return nil, nil, fmt.Errorf("%s cannot be read: %s. Correct that, or leave the topic out with --topics", m.What, m.Reason)
 		case m.Topic != "":
 			r.lacksSchemas = true
-		case m.Part != secretSettings:
-			g.Missing = append(g.Missing, fmt.Sprintf("The backup lacks %s: %s.", m.Part, m.Reason))
+		default:
+			g.Missing = append(g.Missing, fmt.Sprintf("The backup lacks %s: %s.", m.What, m.Reason))
 		}
 	}
 	described := map[string]spec.Topic{}
@@ -64,7 +64,7 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 		return nil, nil, fmt.Errorf("no topic matches %q, so nothing was saved. The expression must match a whole name; "+
 			"separate several names with |", r.Topics)
 	}
-	if slices.ContainsFunc(reading.Missing, func(m spec.Missing) bool { return m.Part == string(spec.Users) }) {
+	if slices.ContainsFunc(reading.Missing, func(m spec.Missing) bool { return m.Part == spec.Users }) {
 		// The permission that lists the users also lists all groups.
 		g.Missing = append(g.Missing, "The backup lacks any groups that are hidden from the user: the user needs Describe on the cluster.")
 	}
@@ -116,7 +116,7 @@ func (r *run) addSecrets(ctx context.Context, g *archive.Generation, reading *sp
 		return err
 	}
 	mayHaveSome := slices.ContainsFunc(reading.Missing, func(m spec.Missing) bool {
-		return m.Part == secretSettings || m.Part == string(spec.Users)
+		return m.Kind == spec.Secret && m.Topic == "" || m.Part == spec.Users
 	})
 	if mayHaveSome || len(reading.Users) > 0 {
 		g.Missing = append(g.Missing, "The passwords of users and the secret settings are missing, because "+reason+".")

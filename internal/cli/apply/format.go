@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gregor/internal/admin/spec"
+	"gregor/internal/auth/sasl"
 	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 )
@@ -63,7 +64,7 @@ func format(r *spec.Reading) string {
 }
 
 func missingText(m spec.Missing) string {
-	return words.Printable(fmt.Sprintf("This file lacks %s, because %s.", m.Part, m.Reason), 2000)
+	return words.Printable(fmt.Sprintf("This file lacks %s, because %s.", m.What, m.Reason), 2000)
 }
 
 func writeSection[T any](w *writer, r *spec.Reading, part spec.Part, entries []T, entry func(T)) {
@@ -169,7 +170,7 @@ func (w *writer) quota(q spec.Quota) {
 func (w *writer) user(u spec.User) {
 	names := slices.Sorted(maps.Keys(u.Iterations))
 	mechanisms := "[" + strings.Join(names, ", ") + "]"
-	if slices.ContainsFunc(names, func(name string) bool { return u.Iterations[name] != minIterations }) {
+	if slices.ContainsFunc(names, func(name string) bool { return u.Iterations[name] != sasl.MinIterations }) {
 		for i, name := range names {
 			names[i] = fmt.Sprintf("%s: %d", name, u.Iterations[name])
 		}

@@ -21,6 +21,9 @@ func printPlan(out io.Writer, plan *spec.Plan, prunes bool) {
 		if c.Loss != "" {
 			fmt.Fprintln(out, "    This can remove records:", tool.Cell(c.Loss))
 		}
+		if c.Warning != "" {
+			fmt.Fprintln(out, "    Warning:", c.Warning)
+		}
 		if c.Refusal != "" {
 			fmt.Fprintln(out, "    This cannot be done:", tool.Cell(c.Refusal))
 		}
