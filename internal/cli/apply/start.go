@@ -6,10 +6,8 @@ import (
 	"strings"
 
 	"gregor/internal/admin/spec"
+	"gregor/internal/base/lists"
 )
-
-// ErrTooFewBrokers means that a file may be applied once more brokers run.
-var ErrTooFewBrokers = errors.New("too few brokers run")
 
 // ReadForStart reads the file for a broker that is about to start. The broker is gregor, so its
 // settings can be checked without it.
@@ -30,27 +28,83 @@ func ReadForStart(path string, getenv func(string) string) (*File, error) {
 	return f, f.errorOf(mistakes)
 }
 
-// ApplyAtStart makes a cluster match the file, and returns a sentence about the result. Nobody
-// watches a start, so it removes nothing, and changes nothing if the file could remove records.
-func (f *File) ApplyAtStart(ctx context.Context, cluster spec.Client, hasPassword PasswordCheck) (string, error) {
-	plan, err := spec.NewPlan(ctx, cluster, &f.cluster, spec.Options{WillExecute: true, HasPassword: hasPassword})
+// Outcome is what a start has done with a file.
+type Outcome struct {
+	// Made has a line for each change that was made, and Summary a sentence about all of them.
+	Made    []string
+	Summary string
+	// Refused names the topics that were left out for good.
+	Refused error
+	// Waiting names the topics that need more brokers. Rest is then a file with only these.
+	Waiting error
+	Rest    *File
+}
+
+// ApplyAtStart makes a cluster match the file, except for the topics that it cannot change. Nobody
+// watches a start, so it removes nothing, lifts no protection, and changes nothing if the file
+// could remove records. After an error, only Made is valid.
+func (f *File) ApplyAtStart(ctx context.Context, cluster spec.Client, hasPassword PasswordCheck) (o Outcome, _ error) {
+	options := spec.Options{WillExecute: true, HasPassword: hasPassword}
+	plan, err := spec.NewPlan(ctx, cluster, &f.cluster, options)
+	if err != nil {
+		return o, err
+	}
+	refuseLifts(plan)
+	if leftOut := lists.Filter(plan.Refused(), func(c *spec.Change) bool { return c.Part == spec.Topics }); len(leftOut) > 0 {
+		waiting := lists.Filter(leftOut, (*spec.Change).LacksBrokers)
+		o.Refused = f.refusals(lists.Filter(leftOut, func(c *spec.Change) bool { return !c.LacksBrokers() }))
+		o.Waiting = f.refusals(waiting)
+		if o.Waiting != nil {
+			o.Rest = &File{path: f.path, lines: f.lines}
+			o.Rest.cluster.Topics, _ = f.splitTopics(waiting)
+		}
+		// This needs a new plan: without a topic's own retention, a lower default may harm it.
+		others := f.cluster
+		_, others.Topics = f.splitTopics(leftOut)
+		if plan, err = spec.NewPlan(ctx, cluster, &others, options); err != nil {
+			return o, err
+		}
+		refuseLifts(plan)
+	}
 	switch {
-	case err != nil:
-		return "", err
-	case plan.LacksBrokers():
-		return "", errors.Join(f.refusals(plan.Refused()), ErrTooFewBrokers)
 	case len(plan.Refused()) > 0:
-		return "", errors.Join(f.refusals(plan.Refused()), errUnchanged)
+		return o, errors.Join(o.Refused, f.refusals(plan.Refused()), errUnchanged)
 	case len(plan.Losses()) > 0:
-		return "", errors.Join(f.losses(plan),
+		return o, errors.Join(o.Refused, f.losses(plan),
 			errors.New("Nothing was changed. A start never removes records; "+
 				"start without the file, and use gregor apply with --allow-data-loss."))
 	}
-	if err := plan.Execute(ctx, false); err != nil {
-		return "", err
+	err = plan.Execute(ctx, false)
+	for _, c := range plan.Changes {
+		if c.IsDone {
+			o.Made = append(o.Made, changeText(c))
+		}
 	}
-	if len(plan.Changes) == 0 {
-		return "The cluster matches " + f.path + ".", nil
+	o.Summary = "Made " + countChanges(plan) + " for " + f.path + "."
+	if len(plan.Changes) == 0 && o.Refused == nil && o.Waiting == nil {
+		o.Summary = "The cluster matches " + f.path + "."
 	}
-	return "Made " + countChanges(plan) + " for " + f.path + ".", nil
+	return o, err
+}
+
+func refuseLifts(plan *spec.Plan) {
+	for _, c := range lists.Filter(plan.Changes, (*spec.Change).LiftsProtection) {
+		c.Refusal = "a start never lifts " + c.Key + "; correct the file, or use gregor apply"
+	}
+}
+
+// splitTopics returns the topics of the file that the changes are about, and the others.
+func (f *File) splitTopics(changes []*spec.Change) (named, others []spec.Topic) {
+	isNamed := map[string]bool{}
+	for _, c := range changes {
+		isNamed[c.Name] = true
+	}
+	for _, t := range f.cluster.Topics {
+		if isNamed[t.Name] {
+			named = append(named, t)
+		} else {
+			others = append(others, t)
+		}
+	}
+	return named, others
 }

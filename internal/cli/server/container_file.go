@@ -3,14 +3,11 @@ package server
 import (
 	"context"
 	"crypto/hmac"
-	"errors"
 	"log/slog"
 	"slices"
-	"time"
 
 	"gregor/internal/admin/spec"
 	"gregor/internal/auth/sasl"
-	"gregor/internal/base/backoff"
 	"gregor/internal/cli/apply"
 	"gregor/internal/node"
 	"gregor/internal/protocol/request"
@@ -20,8 +17,8 @@ import (
 const clusterFileVariable = "GREGOR_CLUSTER_FILE"
 
 // applyFile makes the cluster match the file, with the broker's own permissions. It returns after
-// one attempt, because other brokers may wait for this one before they start. If the file needs
-// them, it is tried again in the background, until ctx ends.
+// one attempt, because other brokers may wait for this one before they start. Topics that need
+// them are tried again in the background, until ctx ends.
 //
 // A refusal does not stop the broker. The cluster may have changed since the file was written, and
 // a restart must not fail for that.
@@ -29,30 +26,37 @@ func applyFile(ctx context.Context, n *node.Node, file *apply.File, log *slog.Lo
 	if file == nil || !n.Config().Roles().Broker {
 		return
 	}
-	isSettled := func(warns bool) bool {
+	keepTrying(ctx, func(isFirstAttempt bool) (isSettled bool) {
 		cluster, hangUp := n.Connect("apply")
 		defer hangUp()
-		result, err := file.ApplyAtStart(ctx, cluster, storedPasswords(n))
-		mayPass := errors.Is(err, apply.ErrTooFewBrokers) || request.IsTransient(err)
+		outcome, err := file.ApplyAtStart(ctx, cluster, storedPasswords(n))
+		for _, line := range outcome.Made {
+			log.Info("made a change of "+clusterFileVariable, "change", line)
+		}
+		if ctx.Err() != nil {
+			return true
+		}
+		var refused, passing error
 		switch {
-		case ctx.Err() != nil:
-		case err == nil:
-			log.Info("applied "+clusterFileVariable, "result", result)
-		case !mayPass:
-			log.Error("cannot apply GREGOR_CLUSTER_FILE", "error", err)
-		case warns:
-			log.Warn("cannot apply GREGOR_CLUSTER_FILE yet, and keeps trying", "error", err)
+		case request.IsTransient(err):
+			passing = err
+		case err != nil:
+			refused = err
+		default:
+			// The rest of the file is not applied again, which would undo what operators change.
+			refused, passing, file = outcome.Refused, outcome.Waiting, outcome.Rest
+			if isFirstAttempt || passing == nil {
+				log.Info("applied "+clusterFileVariable, "result", outcome.Summary)
+			}
 		}
-		return !mayPass
-	}
-	if isSettled(true) {
-		return
-	}
-	go func() {
-		pauses := backoff.Backoff{First: 200 * time.Millisecond, Max: 5 * time.Second}
-		for pauses.Wait(ctx) && !isSettled(false) {
+		if refused != nil {
+			log.Error("cannot apply GREGOR_CLUSTER_FILE", "error", refused)
 		}
-	}()
+		if passing != nil && isFirstAttempt {
+			log.Warn("cannot apply GREGOR_CLUSTER_FILE yet, and keeps trying", "error", passing)
+		}
+		return passing == nil
+	})
 }
 
 // storedPasswords compares passwords with the credentials in the broker's metadata.

@@ -18,8 +18,7 @@ import (
 // createTopics creates the topics of KAFKA_CREATE_TOPICS. It returns after one attempt. Topics that
 // need brokers which have not started yet are tried again in the background, until ctx ends.
 func createTopics(ctx context.Context, n *node.Node, topics []kmsg.CreateTopicsRequestTopic, log *slog.Logger) {
-	isFirstAttempt := true
-	isSettled := func(t kmsg.CreateTopicsRequestTopic) bool {
+	isSettled := func(t kmsg.CreateTopicsRequestTopic, isFirstAttempt bool) bool {
 		err := n.EnsureTopic(ctx, t)
 		mayPass := errors.Is(err, kerr.InvalidReplicationFactor) || request.IsTransient(err) || errors.Is(err, context.DeadlineExceeded)
 		switch {
@@ -32,12 +31,21 @@ func createTopics(ctx context.Context, n *node.Node, topics []kmsg.CreateTopicsR
 		}
 		return !mayPass
 	}
-	topics = slices.DeleteFunc(topics, isSettled)
-	isFirstAttempt = false
+	keepTrying(ctx, func(isFirstAttempt bool) bool {
+		topics = slices.DeleteFunc(topics, func(t kmsg.CreateTopicsRequestTopic) bool { return isSettled(t, isFirstAttempt) })
+		return len(topics) == 0
+	})
+}
+
+// keepTrying returns after one attempt. It repeats that in the background until it is settled, or
+// ctx ends.
+func keepTrying(ctx context.Context, attempt func(isFirst bool) (isSettled bool)) {
+	if attempt(true) {
+		return
+	}
 	go func() {
 		pauses := backoff.Backoff{First: 100 * time.Millisecond, Max: 2 * time.Second}
-		for len(topics) > 0 && pauses.Wait(ctx) {
-			topics = slices.DeleteFunc(topics, isSettled)
+		for pauses.Wait(ctx) && !attempt(false) {
 		}
 	}()
 }

@@ -2,6 +2,7 @@ package up
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -29,12 +30,16 @@ func (s *start) applyFile(ctx context.Context, brokers []string, ids []int32, pr
 	// Ask the brokers where they listen. They may advertise an address that only containers reach.
 	seeds := cl.SeedBrokers()
 	cluster := func(id int32) kmsg.Requestor { return seeds[max(slices.Index(ids, id), 0)] }
-	result, err := s.described.ApplyAtStart(ctx, cluster, apply.TryLogin(bootstrap, props))
+	outcome, err := s.described.ApplyAtStart(ctx, cluster, apply.TryLogin(bootstrap, props))
 	if ctx.Err() != nil {
 		return nil
 	}
-	if err == nil {
-		say(result)
+	for _, line := range outcome.Made {
+		say(line)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	say(outcome.Summary)
+	return errors.Join(outcome.Refused, outcome.Waiting)
 }
