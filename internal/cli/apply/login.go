@@ -32,12 +32,10 @@ func TryLogin(bootstrap string, props map[string]string) PasswordCheck {
 	if _, usesSASL, _ := clientconfig.Protocol(props); !usesSASL {
 		return nil
 	}
-	isUseless := map[string]bool{}
+	// useless counts, by mechanism, the leading addresses that have given no verdict.
+	useless := map[string]int{}
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace
 	return func(ctx context.Context, user, mechanism, password string) (has, isKnown bool) {
-		if isUseless[mechanism] {
-			return false, false
-		}
 		login := map[string]string{}
 		for key, value := range props {
 			if !strings.HasPrefix(key, "sasl.") {
@@ -48,21 +46,36 @@ func TryLogin(bootstrap string, props map[string]string) PasswordCheck {
 		login["sasl.jaas.config"] = fmt.Sprintf(
 			`org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s";`,
 			escape(user), escape(password))
-		probe, err := client.NewProbe(bootstrap, login, kgo.RequestRetries(0))
-		if err != nil {
-			return false, false
-		}
-		defer client.Close(probe)
-		ctx, cancel := context.WithTimeout(ctx, loginTimeout)
-		defer cancel()
-		defer client.EndWith(ctx, probe)()
-		for _, seed := range probe.SeedBrokers() {
-			_, err := request.Metadata(ctx, seed)
+		for {
+			err := logIn(ctx, bootstrap, useless[mechanism], login)
 			if err == nil || errors.Is(err, kerr.SaslAuthenticationFailed) {
 				return err == nil, true
 			}
+			if errors.Is(err, errNoAddress) || ctx.Err() != nil {
+				return false, false
+			}
+			useless[mechanism]++
 		}
-		isUseless[mechanism] = true
-		return false, false
 	}
+}
+
+var errNoAddress = errors.New("no address is left to log in at")
+
+// logIn logs in at the bootstrap address with an index. Each attempt has a client of its own,
+// because a timeout ends the client.
+func logIn(ctx context.Context, bootstrap string, index int, props map[string]string) error {
+	probe, err := client.NewProbe(bootstrap, props, kgo.RequestRetries(0))
+	if err != nil {
+		return errors.Join(errNoAddress, err)
+	}
+	defer client.Close(probe)
+	seeds := probe.SeedBrokers()
+	if index >= len(seeds) {
+		return errNoAddress
+	}
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
+	defer cancel()
+	defer client.EndWith(ctx, probe)()
+	_, err = request.Metadata(ctx, seeds[index])
+	return err
 }
