@@ -11,6 +11,7 @@ import (
 	"gregor/internal/base/lists"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/request"
 )
 
 // differs is the exit code of --check for a cluster that does not match the file.
@@ -91,7 +92,8 @@ func (c *command) run(ctx context.Context, streams tool.IO) error {
 
 var errUnchanged = errors.New("Nothing was changed.")
 
-// plan connects and compares. Until the time of --wait is over, it tries again after a failure.
+// plan connects and compares. Until the time of --wait is over, it tries again after a failure that
+// may pass.
 func (c *command) plan(ctx context.Context, file *File, streams tool.IO) (*spec.Plan, func(), error) {
 	props, err := c.connection.Properties()
 	if err != nil {
@@ -110,7 +112,7 @@ func (c *command) plan(ctx context.Context, file *File, streams tool.IO) (*spec.
 			return nil, nil, err
 		}
 		plan, err := spec.NewPlan(ctx, cluster, &file.cluster, options)
-		for err == nil && plan.LacksBrokers() && mayWait() {
+		for (request.IsTransient(err) || err == nil && plan.LacksBrokers()) && mayWait() {
 			plan, err = spec.NewPlan(ctx, cluster, &file.cluster, options)
 		}
 		if err != nil {
