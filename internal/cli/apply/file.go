@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"gregor/internal/admin/spec"
+	"gregor/internal/base/userfile"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
@@ -35,32 +35,30 @@ type File struct {
 // readFile reads a description from a path, or from in if the path is "-".
 func readFile(path string, in io.Reader, getenv func(string) string) (*File, error) {
 	name, dir := "standard input", "."
-	if path != "-" {
+	var data []byte
+	var err error
+	if path == "-" {
+		data, err = readInput(in)
+	} else {
 		name, dir = path, filepath.Dir(path)
-		opened, err := os.Open(path)
-		if err != nil {
-			return nil, fmt.Errorf("cannot read %s: %v", path, tool.Cause(err))
-		}
-		defer opened.Close()
-		in = opened
+		data, err = userfile.Read(path, maxFileBytes)
 	}
-	text, err := readText(in, maxFileBytes)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read %s: %v", name, tool.Cause(err))
+	}
+	text, err := input.DecodeText(data)
 	if err != nil {
 		return nil, input.FileError(name, err)
 	}
 	return parse(name, text, dir, getenv)
 }
 
-// readText returns an error that continues a sentence which begins with the name of the file.
-func readText(in io.Reader, limit int) (string, error) {
-	data, err := io.ReadAll(io.LimitReader(in, int64(limit)+1))
-	if err != nil {
-		return "", fmt.Errorf("cannot be read: %v", tool.Cause(err))
+func readInput(in io.Reader) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(in, maxFileBytes+1))
+	if err == nil && len(data) > maxFileBytes {
+		return nil, fmt.Errorf("it is larger than %s", words.Size(maxFileBytes))
 	}
-	if len(data) > limit {
-		return "", fmt.Errorf("is larger than %s", words.Size(limit))
-	}
-	return input.DecodeText(data)
+	return data, err
 }
 
 // errorOf returns one line for each mistake, or nil if there is none.

@@ -3,7 +3,6 @@ package apply
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -11,19 +10,16 @@ import (
 
 	"gregor/internal/admin/spec"
 	"gregor/internal/auth/acl"
+	"gregor/internal/auth/sasl"
 	"gregor/internal/base/lists"
+	"gregor/internal/base/userfile"
+	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
 
 	"go.yaml.in/yaml/v3"
 )
 
-const (
-	// Kafka accepts these iterations of SCRAM.
-	minIterations = 4096
-	maxIterations = 16384
-
-	maxPasswordBytes = 64 << 10
-)
+const maxPasswordBytes = 64 << 10
 
 // resources are the keys that name the resource of an ACL.
 var resources = []string{"topic", "group", "transactional-id", "cluster", "delegation-token", "user"}
@@ -118,7 +114,7 @@ func (p *parser) user(n *yaml.Node) {
 	case mechanisms == nil:
 	case p.resolve(mechanisms).Kind == yaml.MappingNode:
 		for _, f := range p.fields(mechanisms, "mechanisms", 0) {
-			iterations := p.number(f.value, "iterations", minIterations, maxIterations)
+			iterations := p.number(f.value, "iterations", sasl.MinIterations, sasl.MaxIterations)
 			u.Iterations[p.choice(f.key, "mechanisms", spec.Mechanisms[1:]...)] = int32(iterations)
 		}
 	default:
@@ -181,11 +177,10 @@ func (p *parser) password(n *yaml.Node) string {
 }
 
 func readPassword(path string) (string, error) {
-	file, err := os.Open(path)
+	data, err := userfile.Read(path, maxPasswordBytes)
 	if err != nil {
 		return "", fmt.Errorf("cannot be read: %v", tool.Cause(err))
 	}
-	defer file.Close()
-	text, err := readText(file, maxPasswordBytes)
+	text, err := input.DecodeText(data)
 	return strings.TrimRight(text, "\n"), err
 }
