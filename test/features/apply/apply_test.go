@@ -193,18 +193,23 @@ func TestUpRefusesMistakesAndShorterRetention(t *testing.T) {
 	refuses("5", "A start never removes records")
 }
 
-func TestAContainerIsReadyAfterItHasAppliedItsFile(t *testing.T) {
-	t.Parallel()
-	port, controller := kit.FreePort(t), kit.FreePort(t)
-	command := exec.Command(kit.Binary(t), "container", "GREGOR_CLUSTER_FILE="+sample, "KAFKA_LOG_DIRS="+t.TempDir(),
+// startContainer starts a broker as the image does, and returns when it is ready.
+func startContainer(t *testing.T, file, dir string, port, controller, advertised int) *kit.Process {
+	command := exec.Command(kit.Binary(t), "container", "GREGOR_CLUSTER_FILE="+file, "KAFKA_LOG_DIRS="+dir,
 		"KAFKA_NODE_ID=1", "KAFKA_PROCESS_ROLES=broker,controller", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
 		fmt.Sprintf("KAFKA_LISTENERS=PLAINTEXT://localhost:%d,CONTROLLER://localhost:%d", port, controller),
 		fmt.Sprint("KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:", controller), "KAFKA_WEB_LISTENER=",
-		// Nobody listens there, as with a port that Docker publishes.
-		fmt.Sprint("KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:", kit.FreePort(t)),
+		fmt.Sprint("KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:", advertised),
 		"KAFKA_AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "KAFKA_SUPER_USERS=User:ANONYMOUS")
 	p := kit.StartProcess(t, command)
 	kit.AwaitText(t, p.Out.String, "Kafka Server started")
+	return p
+}
+
+func TestAContainerIsReadyAfterItHasAppliedItsFile(t *testing.T) {
+	t.Parallel()
+	// Nobody listens at the advertised port, as with one that Docker publishes.
+	p := startContainer(t, sample, t.TempDir(), kit.FreePort(t), kit.FreePort(t), kit.FreePort(t))
 	before, _, _ := strings.Cut(p.Out.String(), "Kafka Server started")
 	if !strings.Contains(before, "Made 14 changes for "+sample) {
 		t.Errorf("the container is ready before it has applied its file:\n%s", p.Out.String())
