@@ -40,14 +40,15 @@ type lab struct {
 	dir     string
 	source  harness.Instance
 	store   store
+	disk    *diskLimit
 	options []string // for each command
 }
 
 // series starts what a case needs, measures it, and cleans up.
-func (b benchmark) series(ctx context.Context, t *harness.Target) (err error) {
+func (b benchmark) series(ctx context.Context, t *harness.Target, disk *diskLimit) (err error) {
 	b.partitions = t.Size(b.partitions, cmp.Or(b.smallPartitions, b.partitions))
 	b.megabytes = t.Size(b.megabytes, b.smallMegabytes)
-	l := &lab{benchmark: b, Target: t, ctx: ctx, source: t.Instance}
+	l := &lab{benchmark: b, Target: t, ctx: ctx, source: t.Instance, disk: disk}
 	if l.dir, err = os.MkdirTemp(t.Options.Dir, "backup-"); err != nil {
 		return err
 	}

@@ -109,6 +109,12 @@ func (l *lab) timed(work func() error) (float64, error) {
 	if err := errors.Join(sync(), l.TouchMemory(l.ctx, l.Options.Touch)); err != nil {
 		return 0, err
 	}
+	if l.isCompared && !l.hasFastDisk {
+		if err := l.disk.set(diskBytesPerSecond); err != nil {
+			return 0, err
+		}
+		defer func() { _ = l.disk.set(0) }() // The same write has just succeeded.
+	}
 	defer l.Measured()() // for the profile
 	began := time.Now()
 	err := errors.Join(work(), sync())

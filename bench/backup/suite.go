@@ -1,7 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"os"
 	"slices"
 
 	h "gregor/bench/harness"
@@ -12,6 +16,11 @@ import (
 const Prefix = "backup-"
 
 const (
+	// diskBytesPerSecond is what a fast cloud disk takes. A disk that is only memory would compare
+	// processor time: the plain copy stays within the kernel, and has neither a socket nor a
+	// checksum.
+	diskBytesPerSecond = 400_000_000
+
 	shareGoal  = 0.7
 	memoryGoal = 300
 	growthGoal = 1.1
@@ -35,6 +44,8 @@ const (
 // Suite is the list of cases.
 type Suite struct {
 	Extra []string // key=value lines for all brokers
+
+	disk *diskLimit
 }
 
 // benchmark is one case of the suite.
@@ -46,6 +57,8 @@ type benchmark struct {
 	// isCompared is set if a plain copy is measured too. The other cases are about memory, and have
 	// one round.
 	isCompared bool
+	// hasFastDisk leaves the disk as fast as it is. The speed has no goal then.
+	hasFastDisk bool
 }
 
 var benchmarks = []benchmark{
@@ -56,7 +69,10 @@ var benchmarks = []benchmark{
 	compared(benchmark{name: "s3-1", text: "S3, 1 partition", partitions: 1, isS3: true}),
 	compared(benchmark{name: "s3-32", text: "S3, 32 partitions", partitions: 32, isS3: true}),
 	compared(benchmark{name: "s3-key", text: "S3, 32 partitions, encrypted", partitions: 32, isS3: true, isEncrypted: true}),
-	{name: "large", text: "the same with 5 GB", partitions: 32, megabytes: 5000, smallMegabytes: 1000, isS3: true, isEncrypted: true},
+	compared(benchmark{name: "fast-directory", text: "a directory, 32 partitions, disk not limited", partitions: 32, hasFastDisk: true}),
+	compared(benchmark{name: "fast-s3", text: "S3, 32 partitions, disk not limited", partitions: 32, isS3: true, hasFastDisk: true}),
+	{name: "large", text: "S3, 32 partitions, encrypted, 5 GB", partitions: 32, megabytes: 5000, smallMegabytes: 1000,
+		isS3: true, isEncrypted: true},
 	// One request cannot create a topic of 10,000 partitions.
 	{name: "partitions", text: "a directory, 9,900 partitions of 10 kB", partitions: 9900, smallPartitions: 1000,
 		megabytes: 100, smallMegabytes: 10},
@@ -76,6 +92,9 @@ func (b benchmark) rows() []h.Row {
 			h.Bounded(b.text+": speed of a backup, as a share of a plain copy", h.SaveShare, "", shareGoal),
 			h.Bounded("of a restore", h.LoadShare, "", shareGoal),
 		}
+	}
+	if b.hasFastDisk {
+		first = []h.Row{h.Plain(first[0].Text, h.SaveShare, ""), h.Plain(first[1].Text, h.LoadShare, "")}
 	}
 	return append(first,
 		h.Bounded("peak memory of the backup", saveMemory, "MB", memoryGoal),
@@ -97,7 +116,7 @@ func (s Suite) Cases() (cases []h.Case) {
 		c := h.CaseOf(Prefix+b.name, b.rows(), []string{saveMBps, uploadMBps, loadMBps, downloadMBps, saveCPU, loadCPU})
 		c.Production = true
 		c.Config.Extra = s.Extra
-		c.Series = b.series
+		c.Series = func(ctx context.Context, t *h.Target) error { return b.series(ctx, t, s.disk) }
 		cases = append(cases, c)
 	}
 	return cases
@@ -115,6 +134,10 @@ func (Suite) Download(ctx context.Context, o h.Options, _ []h.Server) (err error
 // restore needs gregor.
 func (s Suite) Run(ctx context.Context, o h.Options, servers []h.Server) (outcomes []h.Outcome, err error) {
 	servers = slices.DeleteFunc(slices.Clone(servers), func(s h.Server) bool { return s.Name() == h.ApacheName })
+	if s.disk, err = newDiskLimit(cmp.Or(o.Dir, os.TempDir())); err != nil {
+		return nil, fmt.Errorf("cannot limit the speed of the disk with a control group: %w", err)
+	}
+	defer func() { err = errors.Join(err, s.disk.remove()) }()
 	err = h.Run(ctx, o, servers, s.Cases(), func(out h.Outcome) error {
 		outcomes = append(outcomes, out)
 		return nil

@@ -16,6 +16,10 @@ import (
 	"gregor/internal/tiered/admin"
 )
 
+// visibleTopics is the selection of a user who may not see all topics. Such a generation must not
+// pass for one of the whole cluster.
+const visibleTopics = ".*"
+
 // describe returns the generation of a cut, with the settings, but still without the positions.
 // spoiled says that the topics have changed since the cut.
 func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoiled, _ error) {
@@ -28,6 +32,9 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 		ClusterID: c.view.ClusterID, At: c.at, Selection: r.Topics, SchemasTopic: r.schemasTopic, Description: reading.Cluster,
 	}
 	g.Description.Topics = nil
+	if r.Topics == "" && reading.HidesTopics() {
+		g.Selection = visibleTopics
+	}
 	g.RestoredFrom = r.restoredFrom
 	for _, m := range reading.Missing {
 		switch {

@@ -133,7 +133,8 @@ func (r *run) readPrevious(ctx context.Context) error {
 		return err
 	}
 	for i, e := range entries {
-		isPrevious := e.Cluster == r.cluster && e.Selection == archive.SelectionWord(r.Topics)
+		isAlike := e.Selection == archive.SelectionWord(r.Topics) || e.Selection == archive.SelectionWord(visibleTopics)
+		isPrevious := e.Cluster == r.cluster && isAlike
 		if !isPrevious && (i > 0 || r.Archive.Encrypts()) {
 			continue
 		}

@@ -15,6 +15,9 @@ import (
 // differs in that clients cannot read it until it is open. A consumer would take the end of half a
 // topic for its position, and commit that.
 
+// largePartBytes is the size from which more parts of a restore are likely to follow.
+const largePartBytes = 1 << 20
+
 // ErrLogBehind means that a log ends below the offset that its restore has reached.
 var ErrLogBehind = errors.New("the log lacks records that were restored")
 
@@ -64,6 +67,9 @@ func (p *Partition) AppendRestored(ctx context.Context, part Restored) (int64, e
 	if err != nil {
 		return 0, err
 	}
+	if len(part.Batches) >= largePartBytes {
+		ld.flushRestoredSoon(end)
+	}
 	// Also wait for skipped batches, which an earlier request or leader may have left uncommitted.
 	err = p.WaitCommitted(ctx, Appended{LastOffset: end - 1, LeaderEpoch: ld.epoch})
 	switch {
@@ -75,9 +81,26 @@ func (p *Partition) AppendRestored(ctx context.Context, part Restored) (int64, e
 		_, err = OnDisk(p, func() (*leader, error) { return p.raiseStart(part.Start, ld.epoch, (*log.Log).RaiseStart) })
 	}
 	if err == nil && len(part.Batches) == 0 {
-		_, err = OnDisk(p, func() (none struct{}, _ error) { return none, ld.log.Load().Flush(end) })
+		err = ld.flushRestored(end)
 	}
 	return end, err
+}
+
+// flushRestoredSoon lets the disk work while the next batches arrive. Otherwise it would only begin
+// with the last flush, which also reports any failure of this one.
+func (ld *leader) flushRestoredSoon(end int64) {
+	if !ld.flushesRestored.CompareAndSwap(false, true) {
+		return
+	}
+	go func() {
+		defer ld.flushesRestored.Store(false)
+		_ = ld.flushRestored(end)
+	}()
+}
+
+func (ld *leader) flushRestored(end int64) error {
+	_, err := OnDisk(ld.p, func() (none struct{}, _ error) { return none, ld.log.Load().Flush(end) })
+	return err
 }
 
 // batchesFrom returns what must be appended to a log with the given end.

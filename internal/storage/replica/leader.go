@@ -41,6 +41,8 @@ type leader struct {
 	setAside int64
 	// restoring orders the appends of a restore from a backup.
 	restoring sync.Mutex
+	// flushesRestored is set while a flush runs behind those appends.
+	flushesRestored atomic.Bool
 
 	mu             sync.Mutex
 	partitionEpoch int32

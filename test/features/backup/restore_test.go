@@ -121,7 +121,7 @@ func TestTheBackupOfANewClusterDoesNotHideTheOldOne(t *testing.T) {
 	source.backUp(s, "--topics payments")
 	target.run("topics --create --topic early")
 	target.backUp(s)
-	target.restore(s, "", "Restored 2 topics.")
+	target.restore(s, "", "has only some topics", "Restored 2 topics.")
 	target.wantRecords("orders", "0:a")
 }
 

@@ -102,7 +102,9 @@ func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {
 
 	alice.fails("backup create"+s.to, "DescribeConfigs on", "orders")
 	admin.grant("--topic orders --operation DescribeConfigs")
-	alice.run("backup create"+newStore(t).to, "It has 1 topic", "topics that are hidden")
+	visible := newStore(t)
+	alice.run("backup create"+visible.to, "It has 1 topic", "topics that are hidden")
+	visible.run(0, "list", ".*")
 	admin.grant("--topic * --operation DescribeConfigs --operation Describe")
 	alice.fails("backup create"+s.to+key, "the user needs Read on topic secret")
 	s.run(1, "list", "no complete backup")
