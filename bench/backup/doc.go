@@ -4,5 +4,5 @@
 //
 // The plain copy takes the segment files of the topic to the same store, and back into a directory
 // on the broker's disk. Each round has both sides, so that a change in the machine's speed affects
-// them alike.
+// them alike. Most cases limit the disk to a usual speed.
 package backup

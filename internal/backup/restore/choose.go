@@ -54,7 +54,8 @@ func (p *Plan) choose(ctx context.Context, target *targetCluster, matches func(s
 	case len(found) == 1:
 		at := slices.IndexFunc(all, func(e archive.Entry) bool { return e.Cluster == found[0].Entry.Cluster })
 		if newest := all[at]; p.o.At.IsZero() && newest.Selection != archive.AllTopics && newest != found[0].Entry {
-			p.note("The newest generation, of %s, has only some topics. To restore it, give its time with --at.", backup.TimeText(newest.At))
+			p.note("The newest generation, of %s, has only some topics. To restore it, give its time with --at.",
+				backup.TimeText(newest.At))
 		}
 		return found[0], p.noteOlderTopics(ctx, found[0], entries, target, matches)
 	case len(needless) > 0:
