@@ -42,8 +42,10 @@ func sample() *Generation {
 }
 
 var sampleSecrets = &backupwire.Secrets{
-	Credentials: []backupwire.Credential{{User: "a", Mechanism: 1, Salt: []byte{1}, StoredKey: []byte{2}, ServerKey: []byte{3}, Iterations: 4}},
-	Settings:    map[string]string{"a.password": "p"},
+	Credentials: []backupwire.Credential{
+		{User: "a", Mechanism: 1, Salt: []byte{1}, StoredKey: []byte{2}, ServerKey: []byte{3}, Iterations: 4},
+	},
+	Settings: map[string]string{"a.password": "p"},
 }
 
 // The objects in testdata are what users have in their stores, so they must never be written again.
