@@ -162,7 +162,7 @@ type flaws struct {
 }
 
 // round takes a cut, and copies what the archive lacks of it.
-func (r *run) round(ctx context.Context, stock *stock) (g *archive.Generation, f flaws, _ error) {
+func (r *run) round(ctx context.Context, s *stock) (g *archive.Generation, f flaws, _ error) {
 	c, err := r.takeCut(ctx)
 	if err != nil {
 		return nil, f, err
@@ -171,7 +171,7 @@ func (r *run) round(ctx context.Context, stock *stock) (g *archive.Generation, f
 	if err != nil {
 		return nil, f, err
 	}
-	jobs, places := r.planJobs(ctx, g, c, stock)
+	jobs, places := r.planJobs(ctx, g, c, s)
 	results, err := r.Copy(ctx, jobs)
 	if err != nil {
 		return nil, f, err
