@@ -134,7 +134,7 @@ func (s *Service) create(ctx context.Context) (*archive.Generation, error) {
 		return nil, fmt.Errorf("cannot write to %s: %w", s.o.Store.archive, err)
 	}
 	return create.Run(ctx, create.Options{
-		Client: s.o.Client, Archive: s.o.Store.archive, Copy: s.distribute,
+		Client: s.o.Client, Archive: s.o.Store.archive, Copy: s.distribute, SeesAllTopics: true,
 		Secrets: func(context.Context) (*backupwire.Secrets, error) { return backupwire.SecretsOf(s.o.Image()), nil },
 	})
 }

@@ -32,7 +32,7 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 		ClusterID: c.view.ClusterID, At: c.at, Selection: r.Topics, SchemasTopic: r.schemasTopic, Description: reading.Cluster,
 	}
 	g.Description.Topics = nil
-	if r.Topics == "" && reading.HidesTopics() {
+	if r.Topics == "" && reading.HidesTopics() && !r.SeesAllTopics {
 		g.Selection = visibleTopics
 	}
 	g.RestoredFrom = r.restoredFrom

@@ -30,6 +30,8 @@ type Options struct {
 	Archive *archive.Archive
 	// Topics is an expression that selects topics by their whole names. "" selects all.
 	Topics string
+	// SeesAllTopics is set if the caller knows that no ACL hides a topic from the user.
+	SeesAllTopics bool
 	// Copy carries out jobs, and returns a result for each; see [Copier.Copy].
 	Copy func(ctx context.Context, jobs []Job) ([]Result, error)
 	// Secrets returns the users and the secret settings; see [backupwire.ReadSecrets].
