@@ -134,7 +134,7 @@ func (s *site) hasAskedCoordinator(image *metadata.Image) bool {
 // checkPositions checks that the group's offsets at the target are not beyond its logs.
 func (w *mirrorWorld) checkPositions() {
 	image := w.target.image()
-	offsets, err := w.target.positions()
+	offsets, err := w.target.positions(replicatedCommits)
 	if err != nil || !w.target.hasAskedCoordinator(image) {
 		return
 	}
@@ -210,8 +210,8 @@ func (w *mirrorWorld) awaitCopy() {
 }
 
 func (w *mirrorWorld) comparePositions() error {
-	theirs := w.source.awaitPositions()
-	ours := w.target.awaitPositions()
+	theirs := w.source.awaitPositions(replicatedCommits)
+	ours := w.target.awaitPositions(replicatedCommits)
 	for name, want := range theirs {
 		if got, found := ours[name]; !found || got != want {
 			return fmt.Errorf("the target has the offsets %v, and the source %v", ours, theirs)

@@ -106,11 +106,11 @@ func (w *mirrorWorld) failOver() {
 	isExcused := strings.Contains(w.run(failoverCommand), "were not checked after the reverse") && w.faultCount > endedFaults
 	w.endAllFaults()
 	w.target.awaitHealth()
-	opened := w.target.awaitPositions()
+	opened := w.target.awaitPositions(acceptedCommits)
 	cuts := w.awaitCuts()
 	w.forgetUncopied(cuts)
 	w.pause(pick(w.world, []time.Duration{time.Second, 6 * time.Second}))
-	if later := w.target.awaitPositions(); !maps.Equal(later, opened) {
+	if later := w.target.awaitPositions(acceptedCommits); !maps.Equal(later, opened) {
 		w.fail("an offset is copied after a failover: the group had %v, and now has %v", opened, later)
 	}
 	w.source.stopWorkload()

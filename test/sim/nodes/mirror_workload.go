@@ -172,9 +172,21 @@ func commitPositionAt(c *groupClient, name partitionName, offset int64) error {
 	return err
 }
 
+// commitScope says which commits an OffsetFetch includes.
+type commitScope bool
+
+const (
+	// replicatedCommits are those that all in-sync replicas of __consumer_offsets have.
+	replicatedCommits commitScope = false
+	// acceptedCommits are also those that still wait for a follower. Kafka's consumer starts from
+	// these, because it asks for stable offsets.
+	acceptedCommits commitScope = true
+)
+
 // positions returns the offsets that the group has committed.
-func (s *site) positions() (map[partitionName]int64, error) {
-	req := &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{{Group: readersGroup, MemberEpoch: -1}}}
+func (s *site) positions(scope commitScope) (map[partitionName]int64, error) {
+	group := kmsg.OffsetFetchRequestGroup{Group: readersGroup, MemberEpoch: -1}
+	req := &kmsg.OffsetFetchRequest{Version: 9, Groups: []kmsg.OffsetFetchRequestGroup{group}, RequireStable: scope == acceptedCommits}
 	clear(s.admin.coordinators)
 	resp, err := askCoordinator[*kmsg.OffsetFetchResponse](s.admin, readersGroup, req)
 	if err != nil {
@@ -189,9 +201,9 @@ func (s *site) positions() (map[partitionName]int64, error) {
 	return offsets, nil
 }
 
-func (s *site) awaitPositions() (offsets map[partitionName]int64) {
+func (s *site) awaitPositions(scope commitScope) (offsets map[partitionName]int64) {
 	s.await("the offsets of the group cannot be fetched", func() (err error) {
-		offsets, err = s.positions()
+		offsets, err = s.positions(scope)
 		return err
 	})
 	return offsets
