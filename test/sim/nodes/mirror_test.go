@@ -83,6 +83,8 @@ func TestMirrorSeedsThatFailed(t *testing.T) {
 		943705194475,
 		// A broker exited, because ZooKeeper went away in the last step of its start.
 		165277376077,
+		// A false alarm: a commit from before a failover was replicated only after it.
+		983502575904,
 	} {
 		checkSeed(t, seed, Options{Mirror: true})
 	}
