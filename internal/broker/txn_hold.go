@@ -8,10 +8,6 @@ import (
 	"gregor/internal/metadata/backupwire"
 )
 
-// holdPause is how many times its length a hold is followed by none. So whoever may ask for holds
-// can delay transactions for at most a tenth of the time.
-const holdPause = 9
-
 // txnHold holds back EndTxn requests for a moment, while a backup reads the ends of the logs. It
 // guarantees nothing: the backup checks for itself that no transaction has ended meanwhile.
 type txnHold struct {
@@ -35,7 +31,7 @@ func (h *txnHold) begin(token string) (isHeld bool, wait time.Duration) {
 	case h.timer != nil && h.token == token:
 		return true, 0
 	case h.timer != nil:
-		return false, holdPause * now.Sub(h.began)
+		return false, backupwire.HoldPause * now.Sub(h.began)
 	case h.isOn.Load(), now.Before(h.notBefore), h.token == token && !h.began.IsZero():
 		// A hold that has ended cannot begin again, or its owner would not notice the break.
 		return false, max(h.notBefore.Sub(now), 0)
@@ -81,7 +77,7 @@ func (h *txnHold) end(token string) {
 	}
 	h.timer.Stop()
 	h.timer = nil
-	h.notBefore = time.Now().Add(holdPause * time.Since(h.began))
+	h.notBefore = time.Now().Add(backupwire.HoldPause * time.Since(h.began))
 	for len(h.queue) > 0 {
 		queue := h.queue
 		h.queue = nil

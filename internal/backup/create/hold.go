@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
+	"time"
 
 	"gregor/internal/base/clock"
 	"gregor/internal/metadata/backupwire"
@@ -19,19 +20,38 @@ type hold struct {
 	token   string
 }
 
+// holdPatience outlasts the hold of a command that was killed, and the pause that follows it. A
+// broker that refuses even later is in use by another backup.
+const holdPatience = (2 + backupwire.HoldPause) * backupwire.MaxHold
+
 // hold returns nil if a broker cannot or will not hold transactions back.
 func (r *run) hold(ctx context.Context, brokers []int32) *hold {
-	for attempt := 1; ; attempt++ {
+	deadline := time.Now().Add(holdPatience)
+	for {
+		began := time.Now()
 		h := &hold{r, brokers, rand.Text()}
-		_, err := source.AskEach(brokers, func(broker int32) (none struct{}, _ error) {
-			return none, backupwire.Hold(ctx, r.Client.To(broker), h.token)
+		refusals, err := source.AskEach(brokers, func(broker int32) (*backupwire.TooSoon, error) {
+			err := backupwire.Hold(ctx, r.Client.To(broker), h.token)
+			if refusal, isTooSoon := errors.AsType[*backupwire.TooSoon](err); isTooSoon {
+				return refusal, nil
+			}
+			return nil, err
 		})
-		if err == nil {
+		refusals = slices.DeleteFunc(refusals, func(refusal *backupwire.TooSoon) bool { return refusal == nil })
+		if err == nil && len(refusals) == 0 {
 			return h
 		}
 		h.release(ctx)
-		soon, isTooSoon := errors.AsType[*backupwire.TooSoon](err)
-		if !isTooSoon || attempt == 3 || !clock.Sleep(ctx, soon.Wait) {
+		if err != nil || began.After(deadline) {
+			return nil
+		}
+		// The brokers that have granted this attempt now pause too. Unless that is awaited, they
+		// and the others could refuse in turn for ever.
+		wait := backupwire.HoldPause * min(time.Since(began), backupwire.MaxHold)
+		for _, refusal := range refusals {
+			wait = max(wait, refusal.Wait)
+		}
+		if !clock.Sleep(ctx, wait) {
 			return nil
 		}
 	}

@@ -9,8 +9,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// MaxHold is the time after which a hold ends by itself.
-const MaxHold = 3 * time.Second
+const (
+	// MaxHold is the time after which a hold ends by itself.
+	MaxHold = 3 * time.Second
+	// HoldPause is how many times its length a hold is followed by none. So whoever may ask for
+	// holds can delay transactions for at most a tenth of the time.
+	HoldPause = 9
+)
 
 // ErrTooSoon means that a broker has another hold, or that less than nine times the length of its
 // last one has passed.
