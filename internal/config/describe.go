@@ -113,7 +113,7 @@ func (v *Values) Describe() []Entry {
 		case len(k.Inherits) > 0:
 			syn = v.parent.synonyms(k.Inherits[0].Name)
 		case v.scope == ScopeGroup:
-			syn = []Synonym{{Name: k.Name, Value: e.Value, Source: SourceDefault}}
+			syn = []Synonym{{Name: k.Name, Value: k.Default, Source: SourceDefault}}
 		}
 		if set {
 			syn = append([]Synonym{{Name: k.Name, Value: e.Value, Source: own}}, syn...)

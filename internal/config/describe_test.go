@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -123,5 +124,21 @@ func TestOwnKeyThatIsNotSetIsDescribedIfItIsAskedFor(t *testing.T) {
 	l := kafkaLive(t)
 	if strings.Contains(lines(l.DescribeBroker("num.partitions")), key) || !strings.Contains(lines(l.DescribeBroker(key)), key) {
 		t.Errorf("%s must be described only if it is asked for", key)
+	}
+}
+
+func TestTheLastSynonymOfAGroupsSettingIsItsDefault(t *testing.T) {
+	const name = "share.auto.offset.reset"
+	group, err := Group(kafkaLive(t).Load(), map[string]string{name: "earliest"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	entries := group.Describe()
+	var got []string
+	for _, s := range entries[slices.IndexFunc(entries, func(e Entry) bool { return e.Name == name })].Synonyms {
+		got = append(got, *s.Value)
+	}
+	if want := []string{"earliest", "latest"}; !slices.Equal(got, want) {
+		t.Errorf("the synonyms have the values %q, want %q", got, want)
 	}
 }
