@@ -82,8 +82,12 @@ type Change struct {
 	quota *Quota
 	user  *User
 	// isLate puts a change of a topic after those of the cluster's settings, and a permission or a
-	// new user after the denials on the cluster.
+	// new user after the changes on the cluster that limit it.
 	isLate bool
+	// isEarly puts the removal of a permission on the cluster before the late users.
+	isEarly bool
+	// isNewUser is set for the credentials of a user who has had none.
+	isNewUser bool
 	// hasExisted is set if a topic that was to be created was there already.
 	hasExisted bool
 	// err is the cluster's last answer.

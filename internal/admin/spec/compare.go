@@ -37,7 +37,9 @@ func compare(has *Reading, wanted *Cluster) []*Change {
 	for _, change := range c.changes {
 		change.Refusal = cmp.Or(has.Lacks[change.Part], change.Refusal)
 	}
-	delayAfterDenials(has, c.changes)
+	markNewUsers(has, c.changes)
+	delayAfterDenials(c.changes)
+	delayAfterRemovals(c.changes)
 	return c.changes
 }
 

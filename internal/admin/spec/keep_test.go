@@ -84,16 +84,7 @@ func TestNobodyGainsAccessHalfway(t *testing.T) {
 			binding("DENY", "User:a", "READ", "TOPIC", "t"), cluster("ALLOW", "User:*", "CREATE"), cluster("DENY", "User:b", "CREATE"),
 		},
 	})
-	var got []string
-	for _, st := range steps() {
-		for _, batch := range st.batches(changes) {
-			var names []string
-			for _, u := range batch {
-				names = append(names, u[0].Name)
-			}
-			got = append(got, strings.Join(names, ", "))
-		}
-	}
+	got := requestsOf(changes)
 	want := []string{
 		"deny User:a READ on topic t", "a", "deny User:b CREATE on cluster", "allow User:* CREATE on cluster", "b",
 		"allow User:x CREATE on cluster, deny User:x CREATE on cluster",
@@ -101,4 +92,38 @@ func TestNobodyGainsAccessHalfway(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got the requests %q, want %q", got, want)
 	}
+}
+
+func TestANewUserNeverHasAPermissionThatIsPruned(t *testing.T) {
+	has := &Reading{Cluster: Cluster{
+		Users: []User{{Name: "gone", Iterations: map[string]int32{"SCRAM-SHA-512": 4096}}},
+		ACLs: []ACL{
+			binding("ALLOW", "User:*", "READ", "TOPIC", "t"), binding("ALLOW", "User:b", "ALTER", "CLUSTER", "kafka-cluster"),
+			binding("ALLOW", "User:x", "CREATE", "CLUSTER", "kafka-cluster"),
+		},
+	}}
+	got := requestsOf(compare(has, &Cluster{
+		Users: []User{{Name: "a"}, {Name: "b"}}, ACLs: []ACL{binding("ALLOW", "User:*", "READ", "TOPIC", "u")},
+	}))
+	want := []string{
+		"gone", "allow User:* READ on topic u", "allow User:* READ on topic t", "a", "allow User:b ALTER on cluster", "b",
+		"allow User:x CREATE on cluster",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got the requests %q, want %q", got, want)
+	}
+}
+
+// requestsOf returns the names of the changes in each request, in the order of the requests.
+func requestsOf(changes []*Change) (requests []string) {
+	for _, st := range steps() {
+		for _, batch := range st.batches(changes) {
+			var names []string
+			for _, u := range batch {
+				names = append(names, u[0].Name)
+			}
+			requests = append(requests, strings.Join(names, ", "))
+		}
+	}
+	return requests
 }

@@ -51,11 +51,11 @@ type step struct {
 
 // steps returns the order of the changes.
 //
-// Denials are created before users and permissions, and removed after permissions, so that nobody
-// gains access halfway. ACLs on the cluster come after all others, and denials and permissions
-// share a request there: they decide whether the caller may go on, and with
-// allow.everyone.if.no.acl.found any first one locks it out. For exceptions, see
-// [delayAfterDenials].
+// Nobody may gain access halfway. So denials are created first and removed last, old passwords end
+// before permissions are created, and new users come after permissions are removed. ACLs on the
+// cluster come after all others, and denials and permissions share a request there: they decide
+// whether the caller may go on, and with allow.everyone.if.no.acl.found any first one locks it out.
+// For exceptions, see [delayAfterDenials] and [delayAfterRemovals].
 func steps() []step {
 	isTopicSetting := func(c *Change) bool {
 		return c.Part == Topics && !slices.Contains([]string{"", PartitionsKey, ReplicasKey}, c.Key)
@@ -73,13 +73,11 @@ func steps() []step {
 		{func(c *Change) bool { return c.Part == Quotas }, (*session).alterQuotas, true},
 		{isTopic(Remove, ""), (*session).deleteTopics, false},
 	}
-	users := func(removes, isLate bool) (each []step) {
+	users := func(takes func(*Change) bool) (each []step) {
 		// A request may name a user only once.
 		for _, mechanism := range Mechanisms[1:] {
-			takes := func(c *Change) bool {
-				return c.Part == Users && c.Key == mechanism && (c.Action == Remove) == removes && c.isLate == isLate
-			}
-			each = append(each, step{takes: takes, send: (*session).alterUsers})
+			takesMechanism := func(c *Change) bool { return c.Part == Users && c.Key == mechanism && takes(c) }
+			each = append(each, step{takes: takesMechanism, send: (*session).alterUsers})
 		}
 		return each
 	}
@@ -92,18 +90,32 @@ func steps() []step {
 	}
 	denial := func(c *Change) bool { return !c.acl.isOnCluster() && c.acl.denies() }
 	permission := func(c *Change) bool { return !c.acl.isOnCluster() && !c.acl.denies() }
-	onCluster := func(c *Change) bool { return c.acl.isOnCluster() && !c.isLate }
+	onCluster := func(c *Change) bool { return c.acl.isOnCluster() && !c.isLate && !c.isEarly }
+	early := func(c *Change) bool { return c.isEarly }
 	late := func(c *Change) bool { return c.isLate }
+	newPassword := func(c *Change) bool { return !c.isNewUser && c.Action != Remove }
+	oldPassword := func(c *Change) bool { return c.Action == Remove }
+	newUser := func(c *Change) bool { return c.isNewUser && !c.isLate }
 	return slices.Concat(all,
-		acls(Create, denial), users(false, false), users(true, false),
-		acls(Create, permission), acls(Remove, permission), acls(Remove, denial),
-		acls(Create, onCluster), acls(Create, late), users(false, true), acls(Remove, onCluster),
+		acls(Create, denial), users(newPassword), users(oldPassword),
+		acls(Create, permission), acls(Remove, permission), users(newUser), acls(Remove, denial),
+		acls(Create, onCluster), acls(Create, late), acls(Remove, early), users(late), acls(Remove, onCluster),
 	)
+}
+
+func markNewUsers(has *Reading, changes []*Change) {
+	exists := map[string]bool{}
+	for _, u := range has.Users {
+		exists[u.Name] = true
+	}
+	for _, c := range changes {
+		c.isNewUser = c.Part == Users && c.Action == Create && !exists[c.Name]
+	}
 }
 
 // delayAfterDenials makes new users and permissions wait for the new denials on the cluster that
 // limit them. A permission for Alter cannot wait, because the caller may need it to go on.
-func delayAfterDenials(has *Reading, changes []*Change) {
+func delayAfterDenials(changes []*Change) {
 	for _, denial := range changes {
 		if denial.Part != ACLs || denial.Action != Create || !denial.acl.isOnCluster() || !denial.acl.denies() {
 			continue
@@ -113,8 +125,27 @@ func delayAfterDenials(has *Reading, changes []*Change) {
 			case c.Action != Create:
 			case c.Part == ACLs && denial.acl.limits(*c.acl) && !c.acl.includes(kmsg.ACLOperationAlter):
 				c.isLate = true
-			case c.Part == Users && denial.acl.isFor("User:"+c.Name):
-				c.isLate = !slices.ContainsFunc(has.Users, func(u User) bool { return u.Name == c.Name })
+			case c.isNewUser && denial.acl.isFor("User:"+c.Name):
+				c.isLate = true
+			}
+		}
+	}
+}
+
+// delayAfterRemovals makes new users wait until the permissions on the cluster that they must not
+// have are removed. Alter for everybody still goes last, because the caller may need it to go on.
+func delayAfterRemovals(changes []*Change) {
+	for _, removal := range changes {
+		if removal.Part != ACLs || removal.Action != Remove || !removal.acl.isOnCluster() || removal.acl.denies() {
+			continue
+		}
+		if removal.acl.Principal == "User:*" && removal.acl.includes(kmsg.ACLOperationAlter) {
+			continue
+		}
+		for _, c := range changes {
+			if c.isNewUser && removal.acl.isFor("User:"+c.Name) {
+				removal.isEarly = true
+				c.isLate = true
 			}
 		}
 	}

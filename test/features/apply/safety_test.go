@@ -76,6 +76,9 @@ acls:
 	c.apply("--check --prune", "topics: []", 1, "Describe on all topics")
 	c.apply("--check --prune", "acls: []", 1, "DescribeConfigs on the cluster")
 	c.apply("--check --prune", "users: []", 0)
+	const group = "groups: [{name: g}]"
+	c.apply("--check", group, 0)
+	c.apply("--check --prune", group, 1, "cannot prune the groups")
 }
 
 func TestATopicThatAClientCreatesMeanwhileIsNoMatch(t *testing.T) {
