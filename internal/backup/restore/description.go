@@ -35,6 +35,9 @@ func (p *Plan) planDescription(ctx context.Context, target *targetCluster) (err 
 		if len(saved.ACLs)+len(saved.Users)+len(saved.Quotas) > 0 {
 			p.note("Users, ACLs and quotas are left out, because the cluster may have removed some on purpose. --with-access adds them.")
 		}
+		if err := p.checkProtection(ctx); err != nil {
+			return err
+		}
 		return p.addDescription(ctx, false)
 	}
 	p.description = saved
@@ -45,10 +48,8 @@ func (p *Plan) planDescription(ctx context.Context, target *targetCluster) (err 
 	if p.o.NoACLs {
 		p.description.ACLs = nil
 	}
-	if len(p.description.ACLs) > 0 {
-		if err := p.checkAuthorizer(ctx); err != nil {
-			return err
-		}
+	if err := p.checkProtection(ctx); err != nil {
+		return err
 	}
 	if p.secrets, err = p.o.Archive.OpenSecrets(p.generation); err != nil {
 		return err
@@ -75,23 +76,50 @@ func (p *Plan) isWholeCluster(target *targetCluster) bool {
 	return true
 }
 
-// checkAuthorizer refuses to restore protected records into a cluster that would show them to
+// checkProtection refuses to restore protected records into a cluster that would show them to
 // everybody.
-func (p *Plan) checkAuthorizer(ctx context.Context) error {
+func (p *Plan) checkProtection(ctx context.Context) error {
+	saved := p.generation.Description.ACLs
+	if p.o.NoACLs || len(saved) == 0 || len(p.description.ACLs)+len(p.unfinished()) == 0 {
+		return nil
+	}
+	hasAuthorizer, err := p.hasAuthorizer(ctx)
+	if err != nil {
+		return err
+	}
+	if !hasAuthorizer {
+		p.obstacle("The backup has %s, but the cluster has no authorizer, so everybody could read all records. "+
+			"Start the brokers with an authorizer, or agree with --no-acls.", words.Count(len(saved), "ACL"))
+		p.description.ACLs = nil
+		return nil
+	}
+	var guarded []string
+	for _, t := range p.unfinished() {
+		if spec.Guards(saved, t.saved.Name) {
+			guarded = append(guarded, t.Name)
+		}
+	}
+	open, err := spec.OpenTopics(ctx, p.o.Client, guarded, p.description.ACLs)
+	if len(open) > 0 {
+		p.obstacle("No ACL would guard %s as in the backup, so everybody could read the records, because the cluster has "+
+			"allow.everyone.if.no.acl.found=true. Create ACLs first, add the saved ones with --with-access, or agree with --no-acls.",
+			words.SomeNamed("topic", open, shownNames))
+	}
+	return err
+}
+
+func (p *Plan) hasAuthorizer(ctx context.Context) (has bool, _ error) {
 	req := kmsg.NewPtrDescribeACLsRequest()
 	req.ResourceType = kmsg.ACLResourceTypeCluster
 	req.ResourcePatternType = kmsg.ACLResourcePatternTypeAny
 	req.Operation = kmsg.ACLOperationAny
 	req.PermissionType = kmsg.ACLPermissionTypeAny
-	return request.Retry(ctx, admin.RetryTimeout, func() error {
+	err := request.Retry(ctx, admin.RetryTimeout, func() error {
 		resp, err := req.RequestWith(ctx, p.o.Client.To(admin.AnyBroker))
-		if err == nil && resp.ErrorCode == kerr.SecurityDisabled.Code {
-			p.obstacle("The backup has %s, but the cluster has no authorizer, so everybody could read all records. "+
-				"Start the brokers with an authorizer, or agree with --no-acls.", words.Count(len(p.description.ACLs), "ACL"))
-			p.description.ACLs = nil
-		}
+		has = err == nil && resp.ErrorCode != kerr.SecurityDisabled.Code
 		return err
 	})
+	return has, err
 }
 
 // addDescription adds what the cluster lacks of the users, ACLs, quotas and settings, or only

@@ -95,6 +95,28 @@ func TestUsersLogInWithTheirOldPasswordsAndKeepTheirLimits(t *testing.T) {
 	target.restore(s, "--with-access"+key, "ACLs: 1.")
 }
 
+func TestARestoreOpensNoProtectedTopicToEverybody(t *testing.T) {
+	t.Parallel()
+	source, _ := withAlice(t)
+	s := newStore(t)
+	source.backUp(s)
+	const restore = "backup restore --execute --topics "
+
+	unsecured := start(t)
+	unsecured.fails(restore+"orders"+s.from, "no authorizer", "Nothing was changed.")
+	unsecured.restore(s, "--topics secret --no-acls")
+	unsecured.fails("backup restore --execute"+s.from, "no authorizer", "Nothing was changed.")
+
+	lenient := start(t, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"allow.everyone.if.no.acl.found=true", "super.users=User:ANONYMOUS")
+	lenient.fails(restore+"orders"+s.from, "topic orders", "allow.everyone.if.no.acl.found", "Nothing was changed.")
+	lenient.restore(s, "--topics secret")
+	lenient.fails(restore+"orders --as copy --with-access"+s.from, "topic copy", "Nothing was changed.")
+	lenient.restore(s, "--topics orders --with-access")
+	lenient.grant("--topic co --resource-pattern-type prefixed --operation Read")
+	lenient.restore(s, "--topics orders --as copy")
+}
+
 func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {
 	t.Parallel()
 	admin, alice := withAlice(t)
