@@ -84,6 +84,11 @@ func needOnCluster(client caller, op kmsg.ACLOperation, refusal string) error {
 func (b *Broker) listRestores() (backupwire.Answer, error) {
 	image := b.image()
 	a := backupwire.Answer{OldNode: image.NodeWithout(metadata.BackupFeature)}
+	for t := range image.Topics() {
+		if _, isRestoring := image.Restoring(t.Name); isRestoring {
+			a.TieredRestores = append(a.TieredRestores, t.Name)
+		}
+	}
 	for t, m := range image.MirroredTopics() {
 		if m.Restore == "" {
 			continue

@@ -30,6 +30,8 @@ type Generation struct {
 	// RestoredFrom has the checksums of the generations from which the cluster has topics.
 	RestoredFrom []string `json:"restoredFrom,omitempty"`
 
+	// Unfinished has those of RestoredFrom that a restore still needs.
+	Unfinished []string `json:"unfinished,omitempty"`
 	// Description has all but the topics.
 	Description spec.Cluster `json:"description"`
 	Topics      []*Topic     `json:"topics"`

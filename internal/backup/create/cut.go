@@ -42,35 +42,45 @@ type cut struct {
 // takeCut returns the best cut that it finds in a few seconds. A cluster without busy transactions
 // needs one attempt, and no hold.
 func (r *run) takeCut(ctx context.Context) (*cut, error) {
-	// The starts are read first, so that the copy notices each record that is deleted after the
-	// cut.
-	starts := offsets{}
-	var view *source.View
+	starts, err := r.readStarts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	first, err := r.attemptCut(ctx, starts, nil)
+	if err != nil || first.isExact {
+		return first, err
+	}
+	return r.improveCut(ctx, starts, first)
+}
+
+// logStarts has the starts of the logs. They are read before a cut, so that the copy notices each
+// record that is deleted after the cut.
+type logStarts struct {
+	view    *source.View
+	offsets offsets
+}
+
+func (r *run) readStarts(ctx context.Context) (s logStarts, _ error) {
 	err := request.Retry(ctx, admin.RetryTimeout, func() (err error) {
-		clear(starts)
-		view, err = r.describeAll(ctx)
+		s.offsets = offsets{}
+		s.view, err = r.describeAll(ctx)
 		if err != nil {
 			return err
 		}
-		r.keepSelected(view)
-		return r.listOffsets(ctx, view, starts, request.Earliest, func(string) bool { return true })
+		r.keepSelected(s.view)
+		return r.listOffsets(ctx, s.view, s.offsets, request.Earliest, func(string) bool { return true })
 	})
-	if err != nil {
-		return nil, err
-	}
-	best, err := r.attemptCut(ctx, nil)
-	if err == nil && !best.isExact {
-		best, err = r.improveCut(ctx, best)
-	}
-	if err != nil {
-		return nil, err
-	}
-	// A topic that was created again meanwhile has nothing to do with the starts of its name.
+	return s, err
+}
+
+// of returns the starts of the topics in a later view. A topic that was created again meanwhile has
+// nothing to do with the starts of its name.
+func (s logStarts) of(later *source.View) offsets {
+	starts := maps.Clone(s.offsets)
 	maps.DeleteFunc(starts, func(p ident.TopicPartition, _ int64) bool {
-		return best.view.Topics[p.Topic] == nil || best.view.Topics[p.Topic].ID != view.Topics[p.Topic].ID
+		return later.Topics[p.Topic] == nil || later.Topics[p.Topic].ID != s.view.Topics[p.Topic].ID
 	})
-	best.starts = starts
-	return best, nil
+	return starts
 }
 
 func (r *run) keepSelected(view *source.View) {
@@ -79,13 +89,18 @@ func (r *run) keepSelected(view *source.View) {
 	})
 }
 
-func (r *run) improveCut(ctx context.Context, first *cut) (best *cut, _ error) {
-	h := r.hold(ctx, first.view.Brokers)
+func (r *run) improveCut(ctx context.Context, starts logStarts, first *cut) (best *cut, _ error) {
+	h := r.hold(ctx, first.view.Brokers, func() {
+		// With the old starts, the records that were deleted during the wait would count as missed.
+		if fresh, err := r.readStarts(ctx); err == nil {
+			starts = fresh
+		}
+	})
 	defer h.release(ctx)
 	began := time.Now()
 	best = first
 	for range maxCuts {
-		c, err := r.attemptCut(ctx, h)
+		c, err := r.attemptCut(ctx, starts, h)
 		if err != nil {
 			return nil, err
 		}
@@ -100,12 +115,16 @@ func (r *run) improveCut(ctx context.Context, first *cut) (best *cut, _ error) {
 	return best, nil
 }
 
-func (r *run) attemptCut(ctx context.Context, h *hold) (c *cut, err error) {
+func (r *run) attemptCut(ctx context.Context, starts logStarts, h *hold) (c *cut, err error) {
 	err = request.Retry(ctx, admin.RetryTimeout, func() error {
 		c, err = r.readCut(ctx, h)
 		return err
 	})
-	return c, err
+	if err != nil {
+		return nil, err
+	}
+	c.starts = starts.of(c.view)
+	return c, nil
 }
 
 // readCut reads the parts of a cut. Their order makes it consistent:

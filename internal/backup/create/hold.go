@@ -24,8 +24,9 @@ type hold struct {
 // broker that refuses even later is in use by another backup.
 const holdPatience = (2 + backupwire.HoldPause) * backupwire.MaxHold
 
-// hold returns nil if a broker cannot or will not hold transactions back.
-func (r *run) hold(ctx context.Context, brokers []int32) *hold {
+// hold returns nil if a broker cannot or will not hold transactions back. It calls afterWait before
+// each attempt but the first.
+func (r *run) hold(ctx context.Context, brokers []int32, afterWait func()) *hold {
 	deadline := time.Now().Add(holdPatience)
 	for {
 		began := time.Now()
@@ -54,6 +55,7 @@ func (r *run) hold(ctx context.Context, brokers []int32) *hold {
 		if !clock.Sleep(ctx, wait) {
 			return nil
 		}
+		afterWait()
 	}
 }
 

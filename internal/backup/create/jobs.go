@@ -74,7 +74,7 @@ func (p Producer) with(other Producer) Producer {
 	return Producer{LastMs: max(p.LastMs, other.LastMs), RaisesEpoch: p.RaisesEpoch || other.RaisesEpoch}
 }
 
-// earlier is a partition in the previous generation.
+// earlier is a partition in an earlier generation.
 type earlier struct {
 	archive.Partition
 	at           time.Time
@@ -84,7 +84,6 @@ type earlier struct {
 // planJobs chooses the chain of each partition of g. It returns the jobs, with the partitions to
 // which they belong.
 func (r *run) planJobs(ctx context.Context, g *archive.Generation, c *cut, s *stock) (jobs []Job, places []*archive.Partition) {
-	before := earlierOf(r.previous)
 	sizes := r.sizesOfLargeChains(ctx, g, c, s)
 	// Some logs lose records while they wait: compacted ones, and those that Kafka Streams purges.
 	isUrgent := func(t *archive.Topic) bool { return isCompacted(g, t) || strings.HasSuffix(t.Name, "-repartition") }
@@ -99,7 +98,8 @@ func (r *run) planJobs(ctx context.Context, g *archive.Generation, c *cut, s *st
 				Wanted:      archive.Range{From: p.Start, To: p.End}, RecentMs: c.at.Add(-recently).UnixMilli(),
 			}
 			log := job.Chain.Log
-			isNeeded := job.plan(s.chains[log], before[log], tombstonesMs(g, t), sizes[log])
+			isNeeded := job.plan(s.chains[log], r.earlier[log], tombstonesMs(g, t), sizes[log])
+			r.hasNewLogs = r.hasNewLogs || isNeeded && r.earlier[log] == nil
 			p.Chain = job.Chain.Number
 			if have := s.chains[log]; have != nil {
 				for _, doubted := range have.doubted {
@@ -151,9 +151,6 @@ func (j *Job) plan(have *chain, was *earlier, tombstonesMs, logBytes int64) bool
 
 func earlierOf(previous *archive.Generation) map[archive.Log]*earlier {
 	all := map[archive.Log]*earlier{}
-	if previous == nil {
-		return all
-	}
 	for _, t := range previous.Topics {
 		for i, p := range t.Logs {
 			all[previous.ChainOf(t, i).Log] = &earlier{p, previous.At, tombstonesMs(previous, t)}

@@ -1,8 +1,10 @@
 package create
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -44,9 +46,11 @@ type run struct {
 	matches      func(topic string) bool
 	cluster      string // see [archive.ClusterWord]
 	schemasTopic string
-	// previous is the newest generation with the same cluster and selection, and later that of the
-	// last round. It may be nil.
-	previous *archive.Generation
+	// earlier has each log as it is in the newest generation that has it, or in the last round.
+	earlier map[archive.Log]*earlier
+	// hasNewLogs is set if no generation in the store has one of the logs. A prune may take its old
+	// pieces, which an interrupted run has left, for those of a deleted topic.
+	hasNewLogs bool
 	// lacksSchemas is set once the user has turned out not to be allowed to read schemasTopic.
 	lacksSchemas bool
 	// restoring has the topics that cannot be read, because they are being restored. It is sorted.
@@ -54,15 +58,16 @@ type run struct {
 	// hidesTransactions is set for Apache Kafka before 3.0.
 	hidesTransactions bool
 	// checked has the doubted pieces that were known when a round planned its jobs.
-	checked      map[archive.Piece]bool
-	restoredFrom []string
-	writtenBytes int64
-	producers    map[int64]Producer
+	checked map[archive.Piece]bool
+	// restoredFrom and unfinished are for the fields of [archive.Generation].
+	restoredFrom, unfinished []string
+	writtenBytes             int64
+	producers                map[int64]Producer
 }
 
 // Run makes a backup, and returns its generation.
 func Run(ctx context.Context, o Options) (*archive.Generation, error) {
-	r := &run{Options: o, producers: map[int64]Producer{}, checked: map[archive.Piece]bool{}}
+	r := &run{Options: o, earlier: map[archive.Log]*earlier{}, producers: map[int64]Producer{}, checked: map[archive.Piece]bool{}}
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
 	}
@@ -93,8 +98,19 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 		}
 		g.Missing = append(g.Missing, flaws.warnings...)
 		g.WrittenBytes = r.writtenBytes
-		_, err = r.Archive.Write(ctx, g)
-		return g, err
+		if _, err := r.Archive.Write(ctx, g); err != nil || !r.hasNewLogs {
+			return g, err
+		}
+		// A prune now sees the generation, but it may have deleted pieces since the listing.
+		stock, err = r.takeStock(ctx, g)
+		switch {
+		case err != nil:
+			return nil, err
+		case stock.lost == "":
+			return g, nil
+		case round == maxRounds:
+			return nil, fmt.Errorf("the new generation is not complete: %s. Repeat the command", stock.lost)
+		}
 	}
 }
 
@@ -116,41 +132,56 @@ func (r *run) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	r.hidesTransactions = !request.Supports(versions, kmsg.ListTransactions, 0)
-	// Only gregor answers, and only to a user who may restore, or describe the cluster's settings.
-	restores, _ := backupwire.Restores(ctx, r.Client.To(admin.AnyBroker))
-	for _, restore := range restores {
-		r.restoredFrom = lists.Distinct(append(r.restoredFrom, archive.GenerationOfLabel(restore.Label)))
-		if restore.State != backupwire.Open && r.selects(restore.Topic) {
-			r.restoring = append(r.restoring, restore.Topic)
-		}
-	}
-	return r.readPrevious(ctx)
+	r.readRestores(ctx)
+	return r.readEarlier(ctx)
 }
 
-// readPrevious finds the previous generation. It refuses to add plain text to an encrypted backup,
-// because somebody has most likely forgotten the key.
-func (r *run) readPrevious(ctx context.Context) error {
+// readRestores ignores errors. Only gregor answers, and only to a user who may restore, or describe
+// the cluster's settings.
+func (r *run) readRestores(ctx context.Context) {
+	broker := r.Client.To(admin.AnyBroker)
+	restores, _ := backupwire.Restores(ctx, broker)
+	closed, _ := backupwire.TieredRestores(ctx, broker)
+	for _, restore := range restores {
+		generation := archive.GenerationOfLabel(restore.Label)
+		r.restoredFrom = lists.Distinct(append(r.restoredFrom, generation))
+		if restore.State != backupwire.Open {
+			r.unfinished = lists.Distinct(append(r.unfinished, generation))
+			closed = append(closed, restore.Topic)
+		}
+	}
+	slices.Sort(closed)
+	r.restoring = lists.Filter(closed, r.selects)
+}
+
+// readEarlier reads the cluster's newest generation of each selection, because all selections share
+// the chains of a log. It refuses to add plain text to an encrypted backup, because somebody has
+// most likely forgotten the key.
+func (r *run) readEarlier(ctx context.Context) error {
 	entries, err := r.Archive.Entries(ctx)
 	if err != nil {
 		return err
 	}
+	isRead := map[string]bool{}
 	for i, e := range entries {
-		isAlike := e.Selection == archive.SelectionWord(r.Topics) || e.Selection == archive.SelectionWord(visibleTopics)
-		isPrevious := e.Cluster == r.cluster && isAlike
-		if !isPrevious && (i > 0 || r.Archive.Encrypts()) {
+		isWanted := e.Cluster == r.cluster && !isRead[e.Selection]
+		if !isWanted && (i > 0 || r.Archive.Encrypts()) {
 			continue
 		}
+		isAlike := e.Selection == archive.SelectionWord(r.Topics) || e.Selection == archive.SelectionWord(visibleTopics)
 		g, err := r.Archive.Read(ctx, e)
 		switch {
 		case archive.IsLost(err): // An older one serves as well, at the price of some checks.
 		case err != nil:
 			return err
-		case g.Key != "" && !r.Archive.Encrypts():
+		case g.Key != "" && !r.Archive.Encrypts() && (i == 0 || isAlike):
 			return fmt.Errorf("the backup in %s is encrypted, and %w. For a backup without encryption, choose another URL",
 				r.Archive, archive.ErrNoKey)
-		case isPrevious:
-			r.previous = g
-			return nil
+		case isWanted:
+			isRead[e.Selection] = true
+			for log, was := range earlierOf(g) {
+				r.earlier[log] = cmp.Or(r.earlier[log], was)
+			}
 		}
 	}
 	return nil
@@ -215,7 +246,7 @@ func (r *run) round(ctx context.Context, s *stock) (g *archive.Generation, f fla
 			"the backup. After a restore, their output is missing.", words.SomeNamed("group", overtaken, shownNames)))
 	}
 	if f.spoiled == nil {
-		r.previous = g
+		maps.Copy(r.earlier, earlierOf(g))
 	}
 	return g, f, nil
 }

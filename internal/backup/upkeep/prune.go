@@ -32,9 +32,11 @@ type Pruning struct {
 	Kept    int         `json:"keptGenerations"`
 	// KeptAsLast has the generations that stay although they are too old.
 	KeptAsLast []time.Time `json:"keptAsLast"`
-	Pieces     int         `json:"deletedObjects"`
-	SizeBytes  int64       `json:"deletedBytes"`
-	Executed   bool        `json:"executed"`
+	// KeptForRestore has the old generations that an unfinished restore needs.
+	KeptForRestore []time.Time `json:"keptForRestore"`
+	Pieces         int         `json:"deletedObjects"`
+	SizeBytes      int64       `json:"deletedBytes"`
+	Executed       bool        `json:"executed"`
 }
 
 // Prune deletes old generations, and then the pieces that no other generation needs. In this order,
@@ -48,12 +50,21 @@ func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, e
 		return nil, a.NoGenerations()
 	}
 	p := &pruner{
-		Pruning: Pruning{Deleted: []time.Time{}, KeptAsLast: []time.Time{}}, archive: a, o: o,
+		Pruning: Pruning{Deleted: []time.Time{}, KeptAsLast: []time.Time{}, KeptForRestore: []time.Time{}}, archive: a, o: o,
+		isRestored: map[string]bool{}, lastWhole: map[string]time.Time{},
 		isKnown: map[archive.Entry]bool{}, needed: needs{}, newest: map[archive.Log]archive.Partition{},
 	}
 	kept, doomed := p.divide(entries)
 	if err := p.learn(ctx, kept); err != nil {
 		return nil, err
+	}
+	doomed, err = p.spareRestored(ctx, doomed)
+	if err != nil {
+		return nil, err
+	}
+	p.Kept = len(entries) - len(doomed)
+	for _, e := range slices.Backward(doomed) {
+		p.Deleted = append(p.Deleted, e.At)
 	}
 	if o.Execute {
 		if err := p.deleteGenerations(ctx, doomed); err != nil {
@@ -78,6 +89,10 @@ type pruner struct {
 	needed  needs
 	// newest has each log as it is in the newest generation that stays and has it.
 	newest map[archive.Log]archive.Partition
+	// isRestored has the checksums of the generations that unfinished restores need.
+	isRestored map[string]bool
+	// lastWhole has for each cluster the time of the last generation of all topics that stays.
+	lastWhole map[string]time.Time
 }
 
 // divide takes the entries with the newest first.
@@ -96,12 +111,25 @@ func (p *pruner) divide(entries []archive.Entry) (kept, doomed []archive.Entry) 
 		default:
 			p.isKnown[e] = true
 			doomed = append(doomed, e)
-			p.Deleted = append(p.Deleted, e.At)
 		}
 	}
-	p.Kept = len(kept)
-	slices.Reverse(p.Deleted)
 	return kept, doomed
+}
+
+// spareRestored returns the doomed generations that no unfinished restore needs. Later generations
+// lack the topics of such a restore, so its generation may be the only copy of them.
+func (p *pruner) spareRestored(ctx context.Context, doomed []archive.Entry) (rest []archive.Entry, _ error) {
+	for _, e := range doomed {
+		if !p.isRestored[e.Checksum] {
+			rest = append(rest, e)
+			continue
+		}
+		p.KeptForRestore = append(p.KeptForRestore, e.At)
+		if err := p.learn(ctx, []archive.Entry{e}); err != nil {
+			return nil, err
+		}
+	}
+	return rest, nil
 }
 
 // learn reads the generations that stay, the newest first.
@@ -109,6 +137,12 @@ func (p *pruner) learn(ctx context.Context, kept []archive.Entry) error {
 	summaries, err := survey(ctx, p.archive, kept, func(g *archive.Generation) {
 		p.isKnown[g.Entry] = true
 		p.needed.add(g)
+		for _, checksum := range g.Unfinished {
+			p.isRestored[checksum] = true
+		}
+		if g.Entry.Selection == archive.AllTopics && g.At.After(p.lastWhole[g.Entry.Cluster]) {
+			p.lastWhole[g.Entry.Cluster] = g.At
+		}
 		for _, t := range g.Topics {
 			for i, partition := range t.Logs {
 				log := g.ChainOf(t, i).Log
@@ -138,7 +172,8 @@ func (p *pruner) deleteGenerations(ctx context.Context, doomed []archive.Entry) 
 // isGarbage reports whether a piece may go. That no generation needs it is not enough, because a
 // backup that is running or was interrupted may. Such a backup continues the newest chain of a log,
 // at or behind the start that the last generation has seen. A log that no generation has is either
-// deleted or new, and only its age tells which.
+// deleted or new. A later generation of all topics shows that it is deleted. Otherwise only its age
+// tells, and a short period to keep must not make a running backup look old.
 func (p *pruner) isGarbage(chain archive.Chain, piece archive.Piece, lastWrittenMs int64) bool {
 	if p.needed.has(chain, piece) {
 		return false
@@ -146,7 +181,9 @@ func (p *pruner) isGarbage(chain archive.Chain, piece archive.Piece, lastWritten
 	if newest, isKnown := p.newest[chain.Log]; isKnown {
 		return chain.Number < newest.Chain || chain.Number == newest.Chain && piece.To <= newest.Start
 	}
-	return lastWrittenMs < p.o.Before.UnixMilli()
+	lastWritten := time.UnixMilli(lastWrittenMs)
+	isGivenUp := lastWritten.Before(p.lastWhole[chain.Cluster]) || time.Since(lastWritten) > uploadAge
+	return isGivenUp && lastWritten.Before(p.o.Before)
 }
 
 // garbage is a piece that may go.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"gregor/internal/admin/spec"
@@ -78,21 +79,40 @@ func TestAPruneSparesWhatARunningBackupMayNeed(t *testing.T) {
 }
 
 func TestTheLastGenerationOfALostClusterStays(t *testing.T) {
-	f := newFixture(t)
-	for _, cluster := range []string{"lost", "running"} {
-		f.piece(cluster, cluster, 0, 0, 10)
-		f.generation(time.Hour, cluster, cluster, archive.Partition{End: 10})
-	}
-	// This is also what a clock does that is years ahead.
-	future := time.Now().AddDate(10, 0, 0)
-	f.wantAfter(PruneOptions{Before: future}, "lost/0:0-10 running/0:0-10")
-	f.wantAfter(PruneOptions{Before: future, OnlyNewest: true}, "running/0:0-10")
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		for _, cluster := range []string{"lost", "running"} {
+			f.piece(cluster, cluster, 0, 0, 10)
+			f.generation(time.Hour, cluster, cluster, archive.Partition{End: 10})
+		}
+		time.Sleep(2 * uploadAge)
+		// This is also what a clock does that is years ahead.
+		future := time.Now().AddDate(10, 0, 0)
+		f.wantAfter(PruneOptions{Before: future}, "lost/0:0-10 running/0:0-10")
+		f.wantAfter(PruneOptions{Before: future, OnlyNewest: true}, "running/0:0-10")
+	})
+}
+
+func TestAShortPeriodSparesTheNewTopicOfARunningBackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.piece("c", "deleted", 0, 0, 10)
+		time.Sleep(time.Minute)
+		f.generation(0, "c", "a", archive.Partition{})
+		time.Sleep(time.Minute)
+		f.piece("c", "new", 0, 0, 10)
+		time.Sleep(time.Minute)
+		f.wantAfter(PruneOptions{Before: time.Now()}, "new/0:0-10")
+	})
 }
 
 func TestAPruneNoticesAGenerationThatEndsMeanwhile(t *testing.T) {
-	f := newFixture(t)
-	f.piece("c", "resumed", 0, 0, 10)
-	f.generation(time.Hour, "c", "a", archive.Partition{})
-	f.afterDeletion = func() { f.generation(0, "c", "resumed", archive.Partition{End: 10}) }
-	f.wantAfter(PruneOptions{Before: time.Now().Add(time.Hour)}, "resumed/0:0-10")
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.piece("c", "resumed", 0, 0, 10)
+		f.generation(time.Hour, "c", "a", archive.Partition{})
+		time.Sleep(2 * uploadAge)
+		f.afterDeletion = func() { f.generation(0, "c", "resumed", archive.Partition{End: 10}) }
+		f.wantAfter(PruneOptions{Before: time.Now()}, "resumed/0:0-10")
+	})
 }

@@ -45,6 +45,9 @@ func (s *session) prune(ctx context.Context, o upkeep.PruneOptions) error {
 		s.say("Generation %s is older than %s, but stays as the last of its cluster and its topics.",
 			backup.TimeText(at), o.Before.UTC().Format(time.RFC3339))
 	}
+	for _, at := range p.KeptForRestore {
+		s.say("Generation %s stays, because a later one says that a restore from it has not ended.", backup.TimeText(at))
+	}
 	verb := "Would delete"
 	if o.Execute {
 		verb = "Deleted"

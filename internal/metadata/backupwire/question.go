@@ -60,7 +60,9 @@ type Answer struct {
 	// OldNode names a registered node that cannot restore.
 	OldNode  string    `json:",omitempty"`
 	Restores []Restore `json:",omitempty"`
-	End      int64     `json:",omitempty"`
+	// TieredRestores is part of the answer to AskRestores.
+	TieredRestores []string `json:",omitempty"`
+	End            int64    `json:",omitempty"`
 	// IsBehind means that End is below Question.From.
 	IsBehind bool `json:",omitempty"`
 	IsHeld   bool `json:",omitempty"`

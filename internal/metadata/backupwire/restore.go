@@ -74,6 +74,13 @@ func Restores(ctx context.Context, broker kmsg.Requestor) ([]Restore, error) {
 	return a.Restores, err
 }
 
+// TieredRestores returns the topics whose restore from tiered storage has not ended. It needs the
+// permissions of [Restores].
+func TieredRestores(ctx context.Context, broker kmsg.Requestor) ([]string, error) {
+	a, err := ask(ctx, broker, Question{Kind: AskRestores})
+	return a.TieredRestores, err
+}
+
 // ErrBehind means that a log lacks records that it has had, as after an unclean election. The
 // caller must go on from the end that Append has returned.
 var ErrBehind = errors.New("the log ends below the offset that the restore has reached")

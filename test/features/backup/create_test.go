@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gregor/internal/backup/create"
+	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
 	"gregor/internal/tiered/admin"
 	"gregor/test/kit"
@@ -41,33 +42,6 @@ func TestASecondBackupCopiesOnlyTheNewRecords(t *testing.T) {
 	}
 	target.restore(s, "")
 	target.wantRecords("orders", source.text("orders"))
-}
-
-func TestOnlyAPruneDeletes(t *testing.T) {
-	t.Parallel()
-	c, s := start(t), newStore(t)
-	for _, topic := range []string{"orders", "gone"} {
-		c.run("topics --create --topic " + topic)
-		c.produce(topic, "a b")
-	}
-	first := c.backUp(s)
-	c.produce("orders", "c")
-	c.deleteBelow("orders", 2)
-	c.run("topics --delete --topic gone")
-	c.backUp(s)
-	c.restore(s, "--topics orders --as whole --at "+first.At)
-	c.wantRecords("whole", "0:a 1:b")
-
-	s.run(0, "prune --keep 1h --execute", "Deleted 0 generations, and 0 objects")
-	s.run(0, "prune --keep 0s", "Would delete 1 generation, and 2 objects", "Nothing was changed.")
-	s.run(0, "verify", "Checked 2 generations")
-	s.run(0, "prune --keep 0s --execute", "Deleted 1 generation, and 2 objects", "stays as the last")
-	s.run(0, "verify", "Checked 1 generation with 2 objects")
-	if left := s.objects("/records/"); len(left) != 1 {
-		t.Errorf("the store still has %q, want one piece", left)
-	}
-	c.restore(s, "--topics orders --as rest")
-	c.wantRecords("rest", "2:c")
 }
 
 func TestALogThatWasRewrittenIsCopiedAnew(t *testing.T) {
@@ -218,6 +192,30 @@ func TestCompactionBetweenBackupsCostsNoSecondCopy(t *testing.T) {
 	if got := target.lastValues(); got != "map[a:3 b:1]" {
 		t.Errorf("the restored state is %s, want a=3 and b=1", got)
 	}
+}
+
+func TestABackupWithAnotherSelectionDoesNotHideALostObject(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	c.run(compacted)
+	c.produce("state", "a=1")
+	first := c.backUp(s)
+	c.produce("state", "a=2")
+	c.awaitCompaction("a", new("1"))
+	kit.Must(t, os.Remove(s.objects("/state/")[0]))
+	c.backUp(s, "--topics state")
+	c.fails("backup restore --execute --topics state --as old --at "+first.At+s.from, "is missing")
+}
+
+func TestATopicIsLeftOutWhileItIsRestoredFromTieredStorage(t *testing.T) {
+	t.Parallel()
+	c := start(t, "remote.log.storage.system.enable=true", "remote.log.storage.url="+kit.FileURL(t.TempDir()))
+	c.run("topics --create --topic orders")
+	restore := metadata.Restore{TopicID: metadata.UUID{1, 2, 3}, LeaderEpoch: 1}
+	settings := map[string]*string{"remote.storage.enable": new("true"), metadata.RestoreKey: new(restore.String())}
+	kit.MustGet(c.admin().CreateTopic(kit.Context(t), 1, 1, settings, "events"))
+	c.await("topics --list", "events")
+	c.run("backup create"+newStore(t).to, "It has 1 topic", "topic events, whose restore has not ended")
 }
 
 func TestAKeyIsNotLostIfCompactionOvertakesTheCopy(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gregor/internal/backup/create"
+	"gregor/internal/metadata/backupwire"
 	"gregor/internal/protocol/request"
 	"gregor/test/kit"
 
@@ -173,5 +174,41 @@ func TestWithoutAHoldATransactionIsLeftOutOrCounted(t *testing.T) {
 	}
 	if g.CutProducers != 1 || counts[0]["old"] == counts[1]["old"] {
 		t.Errorf("%d producers are counted as cut, with the outputs %v; want the old one", g.CutProducers, counts)
+	}
+}
+
+func TestRecordsThatGoWhileABackupWaitsForAHoldAreNotMissed(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	for _, topic := range append(outputs, "purged") {
+		c.run("topics --create --topic " + topic)
+	}
+	c.produce("purged", "a b")
+	producer := c.client(kgo.TransactionalID("busy"), kgo.ProducerLinger(0))
+	o := c.options(s.archive())
+	brokers := o.Client
+	hasCommitted, hasRefused := false, false
+	o.Client = func(broker int32) kmsg.Requestor {
+		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+			switch req := req.(type) {
+			case *kmsg.ListOffsetsRequest:
+				if !hasCommitted && req.Topics[0].Partitions[0].Timestamp == request.Latest {
+					hasCommitted = true
+					kit.Must(t, transact(ctx, producer, "busy", 1))
+				}
+			case *kmsg.DescribeClusterRequest:
+				if q, _ := backupwire.QuestionIn(req); q.Kind == backupwire.AskHold && !hasRefused {
+					hasRefused = true
+					c.deleteBelow("purged", 1)
+					resp := kmsg.NewPtrDescribeClusterResponse()
+					backupwire.Answer{WaitMs: 1}.Put(&resp.UnknownTags)
+					return resp, nil
+				}
+			}
+			return brokers(broker).Request(ctx, req)
+		})
+	}
+	if g := kit.MustGet(create.Run(kit.Context(t), o)); !hasRefused || len(g.Missing) > 0 {
+		t.Errorf("the backup lacks %q, want nothing; it has waited for a hold: %v", g.Missing, hasRefused)
 	}
 }

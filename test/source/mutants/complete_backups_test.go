@@ -123,7 +123,7 @@ var completeBackups = []mutation{{
 }, {
 	name: "a topic gets the start of its predecessor",
 	file: "backup/create/cut.go",
-	old:  " || best.view.Topics[p.Topic].ID != view.Topics[p.Topic].ID",
+	old:  " || later.Topics[p.Topic].ID != s.view.Topics[p.Topic].ID",
 	new:  "",
 	pkg:  "test/features/backup",
 	test: "TestATopicThatIsCreatedAgainDuringTheCutIsSavedWhole",

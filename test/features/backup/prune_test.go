@@ -1,0 +1,91 @@
+package backup
+
+import (
+	"context"
+	"io"
+	"os"
+	"strings"
+	"testing"
+
+	"gregor/internal/backup/archive"
+	"gregor/internal/backup/create"
+	"gregor/internal/storage/objstore"
+	"gregor/internal/tiered/setup"
+	"gregor/test/kit"
+)
+
+func TestOnlyAPruneDeletes(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	for _, topic := range []string{"orders", "gone"} {
+		c.run("topics --create --topic " + topic)
+		c.produce(topic, "a b")
+	}
+	first := c.backUp(s)
+	c.produce("orders", "c")
+	c.deleteBelow("orders", 2)
+	c.run("topics --delete --topic gone")
+	c.backUp(s)
+	c.restore(s, "--topics orders --as whole --at "+first.At)
+	c.wantRecords("whole", "0:a 1:b")
+
+	s.run(0, "prune --keep 1h --execute", "Deleted 0 generations, and 0 objects")
+	s.run(0, "prune --keep 0s", "Would delete 1 generation, and 2 objects", "Nothing was changed.")
+	s.run(0, "verify", "Checked 2 generations")
+	s.run(0, "prune --keep 0s --execute", "Deleted 1 generation, and 2 objects", "stays as the last")
+	s.run(0, "verify", "Checked 1 generation with 2 objects")
+	if left := s.objects("/records/"); len(left) != 1 {
+		t.Errorf("the store still has %q, want one piece", left)
+	}
+	c.restore(s, "--topics orders --as rest")
+	c.wantRecords("rest", "2:c")
+}
+
+func TestAPruneKeepsTheGenerationOfAnUnfinishedRestore(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	for _, topic := range []string{"orders", "other"} {
+		c.run("topics --create --topic " + topic)
+		c.produce(topic, "a")
+	}
+	c.backUp(s)
+	c.run("topics --delete --topic orders")
+	path := s.objects("/orders/")[0]
+	intact := kit.MustGet(os.ReadFile(path))
+	kit.Must(t, os.WriteFile(path, make([]byte, len(intact)), 0o600))
+	c.fails("backup restore --execute --topics orders"+s.from, "has not ended")
+	kit.Must(t, os.WriteFile(path, intact, 0o600))
+
+	c.backUp(s)
+	s.run(0, "prune --keep 0s --execute", "Deleted 0 generations", "a restore from it has not ended")
+	c.restore(s, "--topics orders")
+	c.wantRecords("orders", "0:a")
+	c.backUp(s)
+	s.run(0, "prune --keep 0s --execute", "Deleted 2 generations")
+}
+
+// lateLoss is a store that calls happen before the first generation is written.
+type lateLoss struct {
+	objstore.Store
+	happen func()
+}
+
+func (l *lateLoss) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	if strings.Contains(key, "/generations/") {
+		l.happen()
+		l.happen = func() {}
+	}
+	return l.Store.Put(ctx, key, body, size)
+}
+
+func TestABackupCopiesAgainWhatAPruneDeletesInTheLastMoment(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	c.run("topics --create --topic orders")
+	c.produce("orders", "a")
+	storage := kit.MustGet(setup.FromPropertiesAt(nil, kit.FileURL(s.dir)))
+	storage.Store = &lateLoss{storage.Store, func() { kit.Must(t, os.Remove(s.objects("/orders/")[0])) }}
+	kit.MustGet(create.Run(kit.Context(t), c.options(kit.MustGet(archive.New(storage)))))
+	c.restore(s, "--topics orders --as copy")
+	c.wantRecords("copy", "0:a")
+}
