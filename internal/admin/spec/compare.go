@@ -39,7 +39,6 @@ func compare(has *Reading, wanted *Cluster) []*Change {
 	}
 	markNewUsers(has, c.changes)
 	delayAfterDenials(c.changes)
-	delayAfterRemovals(c.changes)
 	return c.changes
 }
 

@@ -102,15 +102,28 @@ func TestANewUserNeverHasAPermissionThatIsPruned(t *testing.T) {
 			binding("ALLOW", "User:x", "CREATE", "CLUSTER", "kafka-cluster"),
 		},
 	}}
-	got := requestsOf(compare(has, &Cluster{
+	changes := compare(has, &Cluster{
 		Users: []User{{Name: "a"}, {Name: "b"}}, ACLs: []ACL{binding("ALLOW", "User:*", "READ", "TOPIC", "u")},
-	}))
+	})
+	delayAfterRemovals(changes)
+	got := requestsOf(changes)
 	want := []string{
 		"gone", "allow User:* READ on topic u", "allow User:* READ on topic t", "a", "allow User:b ALTER on cluster", "b",
 		"allow User:x CREATE on cluster",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got the requests %q, want %q", got, want)
+	}
+}
+
+func TestANewAdministratorExistsBeforeTheOldOneIsDenied(t *testing.T) {
+	has := &Reading{Cluster: Cluster{ACLs: []ACL{binding("ALLOW", "User:*", "CREATE", "CLUSTER", "kafka-cluster")}}}
+	changes := compare(has, &Cluster{
+		Users: []User{{Name: "new"}}, ACLs: []ACL{binding("DENY", "User:old", "ALTER", "CLUSTER", "kafka-cluster")},
+	})
+	delayAfterRemovals(changes)
+	if got := requestsOf(changes); got[0] != "new" {
+		t.Errorf("got the requests %q, want the user first", got)
 	}
 }
 

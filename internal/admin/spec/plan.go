@@ -79,6 +79,7 @@ func NewPlan(ctx context.Context, client Client, wanted *Cluster, o Options) (*P
 			p.Changes = append(p.Changes, c)
 		}
 	}
+	delayAfterRemovals(p.Changes)
 	p.refuseIdleDenials()
 	p.comparePasswords(ctx, has, o)
 	if err := s.findLosses(ctx, has, p.Changes); err != nil {

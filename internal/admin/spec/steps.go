@@ -134,7 +134,15 @@ func delayAfterDenials(changes []*Change) {
 
 // delayAfterRemovals makes new users wait until the permissions on the cluster that they must not
 // have are removed. Alter for everybody still goes last, because the caller may need it to go on.
+// Nobody waits if Alter is newly denied, because the caller might then be unable to create its
+// successor.
 func delayAfterRemovals(changes []*Change) {
+	deniesAlter := func(c *Change) bool {
+		return c.Part == ACLs && c.Action == Create && c.acl.isOnCluster() && c.acl.denies() && c.acl.includes(kmsg.ACLOperationAlter)
+	}
+	if slices.ContainsFunc(changes, deniesAlter) {
+		return
+	}
 	for _, removal := range changes {
 		if removal.Part != ACLs || removal.Action != Remove || !removal.acl.isOnCluster() || removal.acl.denies() {
 			continue
