@@ -93,17 +93,32 @@ func (p *Plan) checkProtection(ctx context.Context) error {
 		p.description.ACLs = nil
 		return nil
 	}
-	var guarded []string
+	return p.checkOpenTopics(ctx)
+}
+
+// checkOpenTopics looks for the topics that an authorizer would let everybody use. A topic that had
+// no ACL gets only a note, because the generation does not say whether it was open then too.
+func (p *Plan) checkOpenTopics(ctx context.Context) error {
+	savedNames := map[string]string{}
 	for _, t := range p.unfinished() {
-		if spec.Guards(saved, t.saved.Name) {
-			guarded = append(guarded, t.Name)
+		savedNames[t.Name] = t.saved.Name
+	}
+	open, err := spec.OpenTopics(ctx, p.o.Client, slices.Sorted(maps.Keys(savedNames)), p.description.ACLs)
+	var hadACLs, hadNone []string
+	for _, name := range open {
+		if spec.Guards(p.generation.Description.ACLs, savedNames[name]) {
+			hadACLs = append(hadACLs, name)
+		} else {
+			hadNone = append(hadNone, name)
 		}
 	}
-	open, err := spec.OpenTopics(ctx, p.o.Client, guarded, p.description.ACLs)
-	if len(open) > 0 {
-		p.obstacle("No ACL would guard %s as in the backup, so everybody could read the records, because the cluster has "+
-			"allow.everyone.if.no.acl.found=true. Create ACLs first, add the saved ones with --with-access, or agree with --no-acls.",
-			words.SomeNamed("topic", open, shownNames))
+	const cause = "because the cluster has allow.everyone.if.no.acl.found=true"
+	if len(hadACLs) > 0 {
+		p.obstacle("No ACL would guard %s as in the backup, so everybody could read the records, %s. Create ACLs first, add the saved "+
+			"ones with --with-access, or agree with --no-acls.", words.SomeNamed("topic", hadACLs, shownNames), cause)
+	}
+	if len(hadNone) > 0 {
+		p.note("Everybody can use %s, %s, and the backup has no ACL for that.", words.SomeNamed("topic", hadNone, shownNames), cause)
 	}
 	return err
 }

@@ -110,7 +110,7 @@ func TestARestoreOpensNoProtectedTopicToEverybody(t *testing.T) {
 	lenient := start(t, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"allow.everyone.if.no.acl.found=true", "super.users=User:ANONYMOUS")
 	lenient.fails(restore+"orders"+s.from, "topic orders", "allow.everyone.if.no.acl.found", "Nothing was changed.")
-	lenient.restore(s, "--topics secret")
+	lenient.restore(s, "--topics secret", "Everybody can use topic secret")
 	lenient.fails(restore+"orders --as copy --with-access"+s.from, "topic copy", "Nothing was changed.")
 	lenient.restore(s, "--topics orders --with-access")
 	lenient.grant("--topic co --resource-pattern-type prefixed --operation Read")
