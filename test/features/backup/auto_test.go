@@ -76,12 +76,14 @@ func (c *autoCluster) metrics(id int32) string {
 	return string(kit.MustGet(io.ReadAll(resp.Body)))
 }
 
+// metric waits for a metric, because a node that is starting serves HTTP before its broker runs.
 func (c *autoCluster) metric(id int32, name string) float64 {
 	c.t.Helper()
-	match := regexp.MustCompile(`\n` + name + ` (\S+)`).FindStringSubmatch(c.metrics(id))
-	if match == nil {
-		c.t.Fatalf("broker %d has no metric %s", id, name)
-	}
+	var match []string
+	kit.Until(c.t, fmt.Sprintf("broker %d has the metric %s", id, name), func() bool {
+		match = regexp.MustCompile(`\n` + name + ` (\S+)`).FindStringSubmatch(c.metrics(id))
+		return match != nil
+	})
 	return kit.MustGet(strconv.ParseFloat(match[1], 64))
 }
 
