@@ -53,12 +53,12 @@ func newTwoDisksCluster(t *testing.T, onZooKeeper bool) *twoDisksCluster {
 	c.startSick()
 	t.Cleanup(c.freezer.Thaw)
 	c.client = kit.Client(t, c.healthy.Addr(""), kgo.ProduceRequestTimeout(10*time.Minute), kgo.MetadataMinAge(50*time.Millisecond))
-	// New partitions alternate between the two disks.
-	c.create("leads-a", 2, 1)
-	c.create("leads-b", 2, 1)
-	c.create("follows-a", 1, 2)
-	c.create("follows-b", 1, 2)
-	c.create("alone-a", 2)
+	for _, disk := range []string{"a", "b"} {
+		c.createOn("/data/"+disk, "leads-"+disk, 2, 1)
+		c.createOn("/data/"+disk, "follows-"+disk, 1, 2)
+	}
+	c.createOn("/data/a", "alone-a", 2)
+	c.write("leads-a", "leads-b", "follows-a", "follows-b", "alone-a")
 	return c
 }
 
@@ -88,6 +88,22 @@ func (c *twoDisksCluster) create(topic string, replicas ...int32) {
 func (c *twoDisksCluster) createEmpty(topic string, replicas ...int32) {
 	c.t.Helper()
 	createAssigned(c.t, c.healthy.Addr(""), topic, replicas...)
+}
+
+// createOn creates an empty topic on one disk of the second broker. The broker's own choice would
+// not do, because on a busy machine the short timeout can make a disk look hung for a moment.
+func (c *twoDisksCluster) createOn(dir, topic string, replicas ...int32) {
+	c.t.Helper()
+	// A broker remembers the directory for a replica that it does not have yet.
+	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
+	topics := []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: topic, Partitions: []int32{0}}}
+	req.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: dir, Topics: topics}}
+	kit.Eventually(c.t, func() error {
+		_, err := req.RequestWith(kit.Context(c.t), c.client.Broker(2))
+		return err
+	})
+	c.createEmpty(topic, replicas...)
+	kit.Until(c.t, topic+" has its log in "+dir, func() bool { return vfs.Exists(c.disk, dir+"/"+topic+"-0") })
 }
 
 func (c *twoDisksCluster) write(topics ...string) {
@@ -208,8 +224,7 @@ func TestMarkerForAHungDiskGetsAnAnswer(t *testing.T) {
 		t.Run(topic, func(t *testing.T) {
 			t.Parallel()
 			c := newTwoDisksCluster(t, false)
-			c.create("alone-b", 2)
-			c.createEmpty("__consumer_offsets", 2)
+			c.createOn("/data/a", "__consumer_offsets", 2)
 			mark := func() int16 {
 				topics := []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: topic, Partitions: []int32{0}}}
 				req := &kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 1000, Topics: topics}}}
