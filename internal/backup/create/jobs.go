@@ -86,7 +86,7 @@ type earlier struct {
 func (r *run) planJobs(ctx context.Context, g *archive.Generation, c *cut, s *stock) (jobs []Job, places []*archive.Partition) {
 	sizes := r.sizesOfLargeChains(ctx, g, c, s)
 	// Some logs lose records while they wait: compacted ones, and those that Kafka Streams purges.
-	isUrgent := func(t *archive.Topic) bool { return isCompacted(g, t) || strings.HasSuffix(t.Name, "-repartition") }
+	isUrgent := func(t *archive.Topic) bool { return isCompacted(g, t) || isRepartition(t.Name) }
 	topics := slices.Clone(g.Topics)
 	slices.SortStableFunc(topics, func(a, b *archive.Topic) int { return lists.FalseFirst(isUrgent(b), isUrgent(a)) })
 	for _, t := range topics {
@@ -162,6 +162,10 @@ func earlierOf(previous *archive.Generation) map[archive.Log]*earlier {
 func isCompacted(g *archive.Generation, t *archive.Topic) bool {
 	return strings.Contains(g.Setting(t, "cleanup.policy"), "compact")
 }
+
+// isRepartition reports whether a topic has the name of one in which Kafka Streams deletes the
+// records that it has processed.
+func isRepartition(topic string) bool { return strings.HasSuffix(topic, "-repartition") }
 
 // tombstonesMs returns how long a topic keeps tombstones and markers, or 0 if that is unknown.
 func tombstonesMs(g *archive.Generation, t *archive.Topic) int64 {

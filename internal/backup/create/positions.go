@@ -57,6 +57,16 @@ func checkSameCoordinators(before, after *source.View) error {
 	return nil
 }
 
+// wasProcessed reports whether Kafka Streams was done with the records in front of an offset at the
+// time of the cut. Nobody misses these records after a restore.
+func (c *cut) wasProcessed(log archive.Log, offset int64) bool {
+	isAtOrAfter := func(at source.Commit) bool {
+		return at.Topic == log.Topic && at.Partition == log.Partition && at.Offset >= offset
+	}
+	hasRead := func(group source.Group) bool { return slices.ContainsFunc(group.Offsets, isAtOrAfter) }
+	return isRepartition(log.Topic) && slices.ContainsFunc(c.groups, hasRead)
+}
+
 // addPositions adds the positions in the generation's topics. A client may commit any number, so
 // each position is moved into the saved range.
 //

@@ -219,7 +219,9 @@ func (r *run) round(ctx context.Context, s *stock) (g *archive.Generation, f fla
 		places[i].Chain = result.Chain
 		if result.Start > places[i].Start {
 			places[i].Start = result.Start
-			expired = append(expired, log)
+			if !c.wasProcessed(log, result.Start) {
+				expired = append(expired, log)
+			}
 		}
 		if result.HasGaps {
 			compacted = append(compacted, log)

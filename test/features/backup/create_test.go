@@ -253,6 +253,25 @@ func TestDeletionsDuringABackupDoNotFailIt(t *testing.T) {
 }
 
 // Kafka Streams deletes the records of a repartition topic that it has processed.
+func TestRecordsThatStreamsHadProcessedAreNotMissed(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	topics := []string{"read-repartition", "unread-repartition"}
+	for _, topic := range topics {
+		c.run("topics --create --topic " + topic)
+		c.produce(topic, "a b c")
+	}
+	c.commit("app", topics[0], 2)
+	g := kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(c.options(s.archive()), func() {
+		for _, topic := range topics {
+			c.deleteBelow(topic, 2)
+		}
+	})))
+	if len(g.Missing) != 1 || !strings.Contains(g.Missing[0], "of partition unread-repartition-0 before") {
+		t.Errorf("the generation lacks %q, want only the records that no group had read", g.Missing)
+	}
+}
+
 func TestAPurgeDuringTheCopyLosesNoOutput(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
