@@ -252,7 +252,6 @@ func TestDeletionsDuringABackupDoNotFailIt(t *testing.T) {
 	target.wantRecords("orders", "2:c")
 }
 
-// Kafka Streams deletes the records of a repartition topic that it has processed.
 func TestRecordsThatStreamsHadProcessedAreNotMissed(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
@@ -272,6 +271,7 @@ func TestRecordsThatStreamsHadProcessedAreNotMissed(t *testing.T) {
 	}
 }
 
+// Kafka Streams deletes the records of a repartition topic that it has processed.
 func TestAPurgeDuringTheCopyLosesNoOutput(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
