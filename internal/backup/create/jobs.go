@@ -99,7 +99,6 @@ func (r *run) planJobs(ctx context.Context, g *archive.Generation, c *cut, s *st
 			}
 			log := job.Chain.Log
 			isNeeded := job.plan(s.chains[log], r.earlier[log], tombstonesMs(g, t), sizes[log])
-			r.hasNewLogs = r.hasNewLogs || isNeeded && r.earlier[log] == nil
 			p.Chain = job.Chain.Number
 			if have := s.chains[log]; have != nil {
 				for _, doubted := range have.doubted {
@@ -140,7 +139,7 @@ func (j *Job) plan(have *chain, was *earlier, tombstonesMs, logBytes int64) bool
 	// To fill a hole with what compaction has left would make older generations look complete.
 	hasLostPieces := j.IsCompacted && isContinued && len(j.Holes) > 0 && j.Holes[0].From < was.End
 	isBloated := logBytes > 0 && have.sizeBytes/bloatFactor >= logBytes
-	if hasLostPieces || isBloated || have.hasOtherKey {
+	if hasLostPieces || isBloated || have.hasOtherKey || have.isBeingPruned(j.Wanted) {
 		j.beginChain()
 	} else {
 		// Even the same end and the same epoch do not prove that an idle log is the same.

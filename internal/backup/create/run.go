@@ -48,9 +48,6 @@ type run struct {
 	schemasTopic string
 	// earlier has each log as it is in the newest generation that has it, or in the last round.
 	earlier map[archive.Log]*earlier
-	// hasNewLogs is set if no generation in the store has one of the logs. A prune may take its old
-	// pieces, which an interrupted run has left, for those of a deleted topic.
-	hasNewLogs bool
 	// lacksSchemas is set once the user has turned out not to be allowed to read schemasTopic.
 	lacksSchemas bool
 	// restoring has the topics that cannot be read, because they are being restored. It is sorted.
@@ -98,10 +95,10 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 		}
 		g.Missing = append(g.Missing, flaws.warnings...)
 		g.WrittenBytes = r.writtenBytes
-		if _, err := r.Archive.Write(ctx, g); err != nil || !r.hasNewLogs {
-			return g, err
+		if _, err := r.Archive.Write(ctx, g); err != nil {
+			return nil, err
 		}
-		// A prune now sees the generation, but it may have deleted pieces since the listing.
+		// A prune now sees the generation, but it may have begun to delete since the listing.
 		stock, err = r.takeStock(ctx, g)
 		switch {
 		case err != nil:

@@ -30,21 +30,31 @@ type chain struct {
 	sinceMs   int64 // when its oldest piece was written
 	// hasOtherKey is set if a piece is not encrypted as new ones are.
 	hasOtherKey bool
+	// announced has the offsets of the pieces that a prune may be deleting.
+	announced []archive.Range
 }
 
 // takeStock lists the archive, and checks that it has all pieces of g, which may be nil.
 func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, error) {
 	s := &stock{chains: map[archive.Log]*chain{}}
 	needed := g.Ranges()
+	// A prune deletes its announcement last, so in this order no deletion is missed.
+	announced, err := r.Archive.Announced(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for listed, err := range r.Archive.Chains(ctx, r.cluster) {
 		if err != nil {
 			return nil, err
 		}
 		summed := sumUp(listed, r.Archive.Fingerprint())
+		summed.announced = announced[listed.Chain]
 		wanted, isNeeded := needed[listed.Chain]
 		delete(needed, listed.Chain)
 		if holes := summed.lacking(wanted); len(holes) > 0 {
 			s.lost = r.Archive.ExplainHole(listed, holes[0])
+		} else if isNeeded && summed.isBeingPruned(wanted) {
+			s.lost = fmt.Sprintf("a prune is deleting objects of %s", listed.Log)
 		} else if isNeeded && summed.hasOtherKey {
 			s.lost = fmt.Sprintf("objects of %s were written with another key, or without one", listed.Log)
 		} else if isNeeded && !r.hasChecked(summed) {
@@ -80,6 +90,10 @@ func sumUp(listed archive.Listed, key string) *chain {
 		c.hasOtherKey = c.hasOtherKey || p.Key != key
 	}
 	return c
+}
+
+func (c *chain) isBeingPruned(wanted archive.Range) bool {
+	return slices.ContainsFunc(c.announced, wanted.Overlaps)
 }
 
 // lacking returns the parts of a range that no piece has.

@@ -2,6 +2,7 @@ package upkeep
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -75,7 +76,9 @@ func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, e
 		return nil, err
 	}
 	if o.Execute {
-		_, err = a.AbortUploads(ctx, time.Now().Add(-uploadAge))
+		abandoned := time.Now().Add(-uploadAge)
+		_, err = a.AbortUploads(ctx, abandoned)
+		err = errors.Join(err, a.DropAnnouncements(ctx, abandoned))
 		p.Executed = true
 	}
 	return &p.Pruning, err
@@ -217,9 +220,29 @@ func (p *pruner) deletePieces(ctx context.Context) error {
 	return p.delete(ctx, found)
 }
 
-// delete looks for new generations first. A backup may have taken up a log that had seemed
-// forgotten.
+// delete announces the deletions, so that a running backup does not rely on these pieces.
 func (p *pruner) delete(ctx context.Context, found []garbage) error {
+	if !p.o.Execute || len(found) == 0 {
+		return p.deleteUnneeded(ctx, found)
+	}
+	var deletions []archive.Deletion
+	for _, g := range found {
+		deletions = append(deletions, archive.Deletion{Chain: g.chain, Offsets: g.piece.Range})
+	}
+	announcement, err := p.archive.Announce(ctx, deletions)
+	if err != nil {
+		return err
+	}
+	// After an error the announcement stays, because a deletion may still be on its way.
+	if err := p.deleteUnneeded(ctx, found); err != nil {
+		return err
+	}
+	return p.archive.Delete(ctx, []string{announcement})
+}
+
+// deleteUnneeded looks for new generations first. A backup may have taken up a log that had seemed
+// forgotten.
+func (p *pruner) deleteUnneeded(ctx context.Context, found []garbage) error {
 	entries, err := p.archive.Entries(ctx)
 	if err != nil {
 		return err

@@ -116,10 +116,12 @@ func TestKillingABackupOrAPruneAfterAnyRequestLosesNothing(t *testing.T) {
 
 	c.deleteBelow("orders", int64(len(c.records("orders"))/3))
 	c.backUp(s)
-	for !killAfter(t, s, 1, func(ctx context.Context, _ *killer, a *archive.Archive) error {
+	prune := func(ctx context.Context, _ *killer, a *archive.Archive) error {
 		_, err := upkeep.Prune(ctx, a, upkeep.PruneOptions{Before: time.Now(), Execute: true})
 		return err
-	}) {
+	}
+	// A prune announces its deletions first, so only each second one gets to delete a piece.
+	for attempt := 0; !killAfter(t, s, 1+attempt%2, prune); attempt++ {
 		wantIntact(t, s)
 	}
 	if left := s.objects(".0.0/"); len(left) != 1 {

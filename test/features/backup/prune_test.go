@@ -4,11 +4,14 @@ import (
 	"context"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/backup/archive"
 	"gregor/internal/backup/create"
+	"gregor/internal/backup/upkeep"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered/setup"
 	"gregor/test/kit"
@@ -88,4 +91,43 @@ func TestABackupCopiesAgainWhatAPruneDeletesInTheLastMoment(t *testing.T) {
 	kit.MustGet(create.Run(kit.Context(t), c.options(kit.MustGet(archive.New(storage)))))
 	c.restore(s, "--topics orders --as copy")
 	c.wantRecords("copy", "0:a")
+}
+
+// slowDeletion is a store that calls happen while its first deletion of records is on its way.
+type slowDeletion struct {
+	objstore.Store
+	happen func()
+}
+
+func (d *slowDeletion) Delete(ctx context.Context, keys ...string) error {
+	if slices.ContainsFunc(keys, func(key string) bool { return strings.Contains(key, "/records/") }) {
+		d.happen()
+		d.happen = func() {}
+	}
+	return d.Store.Delete(ctx, keys...)
+}
+
+func TestABackupDoesNotRelyOnObjectsThatAPruneIsDeleting(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	c.run("topics --create --topic other")
+	c.backUp(s, "--topics other")
+	c.run("topics --create --topic orders")
+	c.produce("orders", "a")
+	c.backUp(s)
+	// This is what a run leaves that was interrupted a month ago.
+	kit.Must(t, os.Remove(s.objects("/generations/")[1]))
+	longAgo := time.Now().AddDate(0, -1, 0)
+	kit.Must(t, os.Chtimes(s.objects("/orders/")[0], longAgo, longAgo))
+
+	storage := kit.MustGet(setup.FromPropertiesAt(nil, kit.FileURL(s.dir)))
+	storage.Store = &slowDeletion{storage.Store, func() { c.backUp(s) }}
+	o := upkeep.PruneOptions{Before: time.Now().AddDate(0, 0, -14), Execute: true}
+	kit.MustGet(upkeep.Prune(kit.Context(t), kit.MustGet(archive.New(storage)), o))
+	s.run(0, "verify", "Checked 2 generations")
+	c.restore(s, "--topics orders --as copy")
+	c.wantRecords("copy", "0:a")
+	if left := s.objects("/deletions/"); len(left) > 0 {
+		t.Errorf("the prune has left %q", left)
+	}
 }
