@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"gregor/internal/admin/spec"
-	"gregor/internal/base/clock"
 	"gregor/internal/base/lists"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
@@ -101,19 +100,21 @@ func (c *command) plan(ctx context.Context, file *File, streams tool.IO) (*spec.
 	}
 	options := spec.Options{Prune: c.prune.Seen(), WillExecute: c.execute.Seen()}
 	options.Caller, options.HasPassword = callerOf(props), TryLogin(c.connection.Bootstrap.Value(), props)
-	deadline := time.Now().Add(time.Duration(c.wait.Int()) * time.Second)
-	mayWait := func() bool { return time.Now().Before(deadline) && clock.Sleep(ctx, time.Second) }
+	waiting := waiter{out: streams.Err, deadline: time.Now().Add(time.Duration(c.wait.Int()) * time.Second)}
+	cluster, hangUp, err := dial(ctx, c.connection, streams)
+	for err != nil && !client.IsRefusal(err) && waiting.pause(ctx, err) {
+		cluster, hangUp, err = dial(ctx, c.connection, streams)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
 	for {
-		cluster, hangUp, err := dial(ctx, c.connection, streams)
-		if err != nil && !client.IsRefusal(err) && mayWait() {
+		plan, err := spec.NewPlan(ctx, cluster, &file.cluster, options)
+		if err == nil && plan.LacksBrokers() && waiting.pause(ctx, file.refusals(plan.Refused())) {
 			continue
 		}
-		if err != nil {
-			return nil, nil, err
-		}
-		plan, err := spec.NewPlan(ctx, cluster, &file.cluster, options)
-		for (request.IsTransient(err) || err == nil && plan.LacksBrokers()) && mayWait() {
-			plan, err = spec.NewPlan(ctx, cluster, &file.cluster, options)
+		if request.IsTransient(err) && waiting.pause(ctx, err) {
+			continue
 		}
 		if err != nil {
 			hangUp()

@@ -15,6 +15,7 @@ import (
 	"gregor/internal/protocol/request"
 	"gregor/test/kit"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -29,6 +30,25 @@ func TestAFirstDefaultForTheTrashNeedsConsentUnlessTheTrashIsEmpty(t *testing.T)
 	c.changesNothing("", file, "trash", "--allow-data-loss")
 	c.apply("--execute --allow-data-loss", file, 0)
 	c.apply("--execute", "settings: {deleted.topic.retention.ms: 70000}", 0)
+}
+
+func TestATrashThatCannotBeReadCountsAsNotEmpty(t *testing.T) {
+	t.Parallel()
+	s := kit.Start(t, kit.Options{})
+	direct := connect.Through(kit.Client(t, s.Addr))
+	denied := func(id int32) kmsg.Requestor {
+		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+			if question, is := req.(*kmsg.DescribeClusterRequest); is && question.UnknownTags.Len() > 0 {
+				return &kmsg.DescribeClusterResponse{ErrorCode: kerr.ClusterAuthorizationFailed.Code}, nil
+			}
+			return direct(id).Request(ctx, req)
+		})
+	}
+	wanted := &spec.Cluster{Settings: map[string]string{"deleted.topic.retention.ms": "60000"}}
+	losses := kit.MustGet(spec.NewPlan(kit.Context(t), denied, wanted, spec.Options{})).Losses()
+	if len(losses) != 1 || !strings.Contains(losses[0].Loss, "cannot be read") {
+		t.Errorf("got the losses %+v, want one because of the trash", losses)
+	}
 }
 
 func TestPruneKeepsAUserWithAllOnTheCluster(t *testing.T) {
