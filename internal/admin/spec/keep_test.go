@@ -116,17 +116,6 @@ func TestANewUserNeverHasAPermissionThatIsPruned(t *testing.T) {
 	}
 }
 
-func TestANewAdministratorExistsBeforeTheOldOneIsDenied(t *testing.T) {
-	has := &Reading{Cluster: Cluster{ACLs: []ACL{binding("ALLOW", "User:*", "CREATE", "CLUSTER", "kafka-cluster")}}}
-	changes := compare(has, &Cluster{
-		Users: []User{{Name: "new"}}, ACLs: []ACL{binding("DENY", "User:old", "ALTER", "CLUSTER", "kafka-cluster")},
-	})
-	delayAfterRemovals(changes)
-	if got := requestsOf(changes); got[0] != "new" {
-		t.Errorf("got the requests %q, want the user first", got)
-	}
-}
-
 // requestsOf returns the names of the changes in each request, in the order of the requests.
 func requestsOf(changes []*Change) (requests []string) {
 	for _, st := range steps() {

@@ -80,6 +80,7 @@ func NewPlan(ctx context.Context, client Client, wanted *Cluster, o Options) (*P
 		}
 	}
 	delayAfterRemovals(p.Changes)
+	prepareHandover(has, p.Changes, o.Caller)
 	p.refuseIdleDenials()
 	p.comparePasswords(ctx, has, o)
 	if err := s.findLosses(ctx, has, p.Changes); err != nil {

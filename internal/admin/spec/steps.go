@@ -55,7 +55,7 @@ type step struct {
 // before permissions are created, and new users come after permissions are removed. ACLs on the
 // cluster come after all others, and denials and permissions share a request there: they decide
 // whether the caller may go on, and with allow.everyone.if.no.acl.found any first one locks it out.
-// For exceptions, see [delayAfterDenials] and [delayAfterRemovals].
+// For exceptions, see [delayAfterDenials], [delayAfterRemovals] and [prepareHandover].
 func steps() []step {
 	isTopicSetting := func(c *Change) bool {
 		return c.Part == Topics && !slices.Contains([]string{"", PartitionsKey, ReplicasKey}, c.Key)
@@ -134,15 +134,7 @@ func delayAfterDenials(changes []*Change) {
 
 // delayAfterRemovals makes new users wait until the permissions on the cluster that they must not
 // have are removed. Alter for everybody still goes last, because the caller may need it to go on.
-// Nobody waits if Alter is newly denied, because the caller might then be unable to create its
-// successor.
 func delayAfterRemovals(changes []*Change) {
-	deniesAlter := func(c *Change) bool {
-		return c.Part == ACLs && c.Action == Create && c.acl.isOnCluster() && c.acl.denies() && c.acl.includes(kmsg.ACLOperationAlter)
-	}
-	if slices.ContainsFunc(changes, deniesAlter) {
-		return
-	}
 	for _, removal := range changes {
 		if removal.Part != ACLs || removal.Action != Remove || !removal.acl.isOnCluster() || removal.acl.denies() {
 			continue
