@@ -80,20 +80,22 @@ func (p *Plan) isWholeCluster(target *targetCluster) bool {
 // everybody.
 func (p *Plan) checkProtection(ctx context.Context) error {
 	saved := p.generation.Description.ACLs
-	if p.o.NoACLs || len(saved) == 0 || len(p.description.ACLs)+len(p.unfinished()) == 0 {
+	if p.o.NoACLs || len(p.description.ACLs)+len(p.unfinished()) == 0 {
 		return nil
 	}
 	hasAuthorizer, err := p.hasAuthorizer(ctx)
 	if err != nil {
 		return err
 	}
-	if !hasAuthorizer {
+	if hasAuthorizer {
+		return p.checkOpenTopics(ctx)
+	}
+	if len(saved) > 0 {
 		p.obstacle("The backup has %s, but the cluster has no authorizer, so everybody could read all records. "+
 			"Start the brokers with an authorizer, or agree with --no-acls.", words.Count(len(saved), "ACL"))
 		p.description.ACLs = nil
-		return nil
 	}
-	return p.checkOpenTopics(ctx)
+	return nil
 }
 
 // checkOpenTopics looks for the topics that an authorizer would let everybody use. A topic that had

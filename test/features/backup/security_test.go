@@ -138,3 +138,13 @@ func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {
 		"1 producer may be cut, because no coordinator describes them")
 	alice.fails("backup restore --topics orders --as copy --execute"+s.from+key, "Alter on the cluster")
 }
+
+func TestARestoreSaysThatATopicOfOnlySuperUsersBecomesOpen(t *testing.T) {
+	t.Parallel()
+	const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	const superUser = "super.users=User:ANONYMOUS"
+	source, s := start(t, authorizer, superUser), newStore(t)
+	source.run("topics --create --topic secret")
+	source.backUp(s)
+	start(t, authorizer, superUser, "allow.everyone.if.no.acl.found=true").restore(s, "", "Everybody can use topic secret")
+}
