@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"gregor/internal/backup/archive"
 	"gregor/internal/base/words"
@@ -58,12 +59,15 @@ func checkSameCoordinators(before, after *source.View) error {
 }
 
 // wasProcessed reports whether Kafka Streams was done with the records in front of an offset at the
-// time of the cut. Nobody misses these records after a restore.
+// time of the cut. Nobody misses these records after a restore. The name of such a topic begins
+// with the group of its application; what other groups have read says nothing.
 func (c *cut) wasProcessed(log archive.Log, offset int64) bool {
 	isAtOrAfter := func(at source.Commit) bool {
 		return at.Topic == log.Topic && at.Partition == log.Partition && at.Offset >= offset
 	}
-	hasRead := func(group source.Group) bool { return slices.ContainsFunc(group.Offsets, isAtOrAfter) }
+	hasRead := func(group source.Group) bool {
+		return strings.HasPrefix(log.Topic, group.Name+"-") && slices.ContainsFunc(group.Offsets, isAtOrAfter)
+	}
 	return isRepartition(log.Topic) && slices.ContainsFunc(c.groups, hasRead)
 }
 

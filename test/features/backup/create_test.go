@@ -255,19 +255,20 @@ func TestDeletionsDuringABackupDoNotFailIt(t *testing.T) {
 func TestRecordsThatStreamsHadProcessedAreNotMissed(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	topics := []string{"read-repartition", "unread-repartition"}
+	topics := []string{"app-read-repartition", "app-unread-repartition"}
 	for _, topic := range topics {
 		c.run("topics --create --topic " + topic)
 		c.produce(topic, "a b c")
 	}
 	c.commit("app", topics[0], 2)
+	c.commit("onlooker", topics[1], 2)
 	g := kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(c.options(s.archive()), func() {
 		for _, topic := range topics {
 			c.deleteBelow(topic, 2)
 		}
 	})))
-	if len(g.Missing) != 1 || !strings.Contains(g.Missing[0], "of partition unread-repartition-0 before") {
-		t.Errorf("the generation lacks %q, want only the records that no group had read", g.Missing)
+	if len(g.Missing) != 1 || !strings.Contains(g.Missing[0], "of partition app-unread-repartition-0 before") {
+		t.Errorf("the generation lacks %q, want only the records that their application had not read", g.Missing)
 	}
 }
 
