@@ -24,8 +24,8 @@ const (
 
 // Entry is what the key of a generation says.
 type Entry struct {
-	// Number gives the order of the generations, even if clocks differ. Two runs at the same time
-	// may take the same number.
+	// Number gives the order of the generations, even if clocks differ. Runs at the same time may
+	// take the same number, and then At gives their order.
 	Number   int64
 	At       time.Time
 	Checksum string
@@ -92,9 +92,22 @@ func (a *Archive) Read(ctx context.Context, e Entry) (*Generation, error) {
 	return g, err
 }
 
-// Write stores a generation as the newest one, and returns the size of its object. The caller must
-// have seen all its pieces in a listing.
-func (a *Archive) Write(ctx context.Context, g *Generation) (sizeBytes int64, _ error) {
+// NextNumber returns the number that follows those of all generations.
+func (a *Archive) NextNumber(ctx context.Context) (int64, error) {
+	entries, err := a.Entries(ctx)
+	if err != nil || len(entries) == 0 {
+		return 1, err
+	}
+	return entries[0].Number + 1, nil
+}
+
+// Write stores a generation, and returns the size of its object. The caller must have seen all its
+// pieces in a listing.
+//
+// The number is what [Archive.NextNumber] returned before g.At. So g follows the generations that
+// were complete by then, whatever their clocks say. Among the others it takes its place by its
+// time: a slow backup must not pass for newer than one that has overtaken it.
+func (a *Archive) Write(ctx context.Context, g *Generation, number int64) (sizeBytes int64, _ error) {
 	g.Version = formatVersion
 	g.Key = a.Fingerprint()
 	g.At = g.At.UTC().Truncate(time.Millisecond)
@@ -106,11 +119,14 @@ func (a *Archive) Write(ctx context.Context, g *Generation) (sizeBytes int64, _ 
 	if err != nil {
 		return 0, err
 	}
-	g.Entry = Entry{
-		Number: 1, At: g.At, Checksum: packed.Checksum(content), Selection: SelectionWord(g.Selection), Cluster: ClusterWord(g.ClusterID),
+	for _, e := range entries {
+		if !e.At.After(g.At) {
+			number = max(number, e.Number)
+		}
 	}
-	if len(entries) > 0 {
-		g.Entry.Number = entries[0].Number + 1
+	g.Entry = Entry{
+		Number: number, At: g.At, Checksum: packed.Checksum(content),
+		Selection: SelectionWord(g.Selection), Cluster: ClusterWord(g.ClusterID),
 	}
 	sizeBytes = int64(len(content))
 	return sizeBytes, inventory.Retry(ctx, func() error { return a.store.Put(ctx, a.Key(g.Entry), bytes.NewReader(content), sizeBytes) })

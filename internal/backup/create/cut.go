@@ -61,7 +61,7 @@ type logStarts struct {
 }
 
 func (r *run) readStarts(ctx context.Context) (s logStarts, _ error) {
-	err := request.Retry(ctx, admin.RetryTimeout, func() (err error) {
+	err := r.retryWithoutRestoring(ctx, func() (err error) {
 		s.offsets = offsets{}
 		s.view, err = r.describeAll(ctx)
 		if err != nil {
@@ -116,7 +116,7 @@ func (r *run) improveCut(ctx context.Context, starts logStarts, first *cut) (bes
 }
 
 func (r *run) attemptCut(ctx context.Context, starts logStarts, h *hold) (c *cut, err error) {
-	err = request.Retry(ctx, admin.RetryTimeout, func() error {
+	err = r.retryWithoutRestoring(ctx, func() error {
 		c, err = r.readCut(ctx, h)
 		return err
 	})

@@ -35,8 +35,6 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 	if r.Topics == "" && reading.HidesTopics() && !r.SeesAllTopics {
 		g.Selection = visibleTopics
 	}
-	g.RestoredFrom = r.restoredFrom
-	g.Unfinished = r.unfinished
 	for _, m := range reading.Missing {
 		switch {
 		case m.Kind == spec.Secret && m.Topic == "": // See addSecrets.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"gregor/internal/backup/archive"
-	"gregor/internal/base/lists"
 	"gregor/internal/base/pattern"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata/backupwire"
@@ -73,6 +72,10 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 		return nil, err
 	}
 	for round := 1; ; round++ {
+		number, err := r.Archive.NextNumber(ctx)
+		if err != nil {
+			return nil, err
+		}
 		g, flaws, err := r.round(ctx, stock)
 		if err != nil {
 			return nil, err
@@ -95,7 +98,11 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 		}
 		g.Missing = append(g.Missing, flaws.warnings...)
 		g.WrittenBytes = r.writtenBytes
-		if _, err := r.Archive.Write(ctx, g); err != nil {
+		// A prune must learn of a restore that has begun during the copy.
+		r.readRestores(ctx)
+		g.RestoredFrom = r.restoredFrom
+		g.Unfinished = r.unfinished
+		if _, err := r.Archive.Write(ctx, g, number); err != nil {
 			return nil, err
 		}
 		// A prune now sees the generation, but it may have begun to delete since the listing.
@@ -131,24 +138,6 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	r.hidesTransactions = !request.Supports(versions, kmsg.ListTransactions, 0)
 	r.readRestores(ctx)
 	return r.readEarlier(ctx)
-}
-
-// readRestores ignores errors. Only gregor answers, and only to a user who may restore, or describe
-// the cluster's settings.
-func (r *run) readRestores(ctx context.Context) {
-	broker := r.Client.To(admin.AnyBroker)
-	restores, _ := backupwire.Restores(ctx, broker)
-	closed, _ := backupwire.TieredRestores(ctx, broker)
-	for _, restore := range restores {
-		generation := archive.GenerationOfLabel(restore.Label)
-		r.restoredFrom = lists.Distinct(append(r.restoredFrom, generation))
-		if restore.State != backupwire.Open {
-			r.unfinished = lists.Distinct(append(r.unfinished, generation))
-			closed = append(closed, restore.Topic)
-		}
-	}
-	slices.Sort(closed)
-	r.restoring = lists.Filter(closed, r.selects)
 }
 
 // readEarlier reads the cluster's newest generation of each selection, because all selections share

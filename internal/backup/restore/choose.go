@@ -166,8 +166,8 @@ func (p *Plan) noteOlderTopics(
 		return nil
 	}
 	older := map[string]bool{}
-	for _, e := range entries {
-		if e.Cluster != chosen.Entry.Cluster || e.Number >= chosen.Entry.Number {
+	for _, e := range entries[slices.Index(entries, chosen.Entry)+1:] {
+		if e.Cluster != chosen.Entry.Cluster {
 			continue
 		}
 		g, err := p.o.Archive.Read(ctx, e)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -35,9 +36,11 @@ type Pruning struct {
 	KeptAsLast []time.Time `json:"keptAsLast"`
 	// KeptForRestore has the old generations that an unfinished restore needs.
 	KeptForRestore []time.Time `json:"keptForRestore"`
-	Pieces         int         `json:"deletedObjects"`
-	SizeBytes      int64       `json:"deletedBytes"`
-	Executed       bool        `json:"executed"`
+	// KeptForDamage has the old generations that stay because no newer one has all its pieces.
+	KeptForDamage []time.Time `json:"keptForDamage"`
+	Pieces        int         `json:"deletedObjects"`
+	SizeBytes     int64       `json:"deletedBytes"`
+	Executed      bool        `json:"executed"`
 }
 
 // Prune deletes old generations, and then the pieces that no other generation needs. In this order,
@@ -51,24 +54,38 @@ func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, e
 		return nil, a.NoGenerations()
 	}
 	p := &pruner{
-		Pruning: Pruning{Deleted: []time.Time{}, KeptAsLast: []time.Time{}, KeptForRestore: []time.Time{}}, archive: a, o: o,
-		isRestored: map[string]bool{}, lastWhole: map[string]time.Time{},
+		Pruning: Pruning{Deleted: []time.Time{}, KeptAsLast: []time.Time{}, KeptForRestore: []time.Time{}, KeptForDamage: []time.Time{}},
+		archive: a, o: o, isRestored: map[string]bool{}, lastWhole: map[string]time.Time{}, hasIntact: map[series]bool{},
 		isKnown: map[archive.Entry]bool{}, needed: needs{}, newest: map[archive.Log]archive.Partition{},
 	}
 	kept, doomed := p.divide(entries)
+	if len(doomed) > 0 {
+		if err := p.listHoles(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := p.learn(ctx, kept); err != nil {
+		return nil, err
+	}
+	doomed, err = p.spareIntact(ctx, doomed)
+	if err != nil {
 		return nil, err
 	}
 	doomed, err = p.spareRestored(ctx, doomed)
 	if err != nil {
 		return nil, err
 	}
+	if p.isOvertaken {
+		return Prune(ctx, a, o)
+	}
 	p.Kept = len(entries) - len(doomed)
 	for _, e := range slices.Backward(doomed) {
 		p.Deleted = append(p.Deleted, e.At)
 	}
+	abandoned := time.Now().Add(-uploadAge)
 	if o.Execute {
-		if err := p.deleteGenerations(ctx, doomed); err != nil {
+		// The announcements go first, or each prune that fails would add one for good.
+		if err := errors.Join(p.deleteGenerations(ctx, doomed), a.DropAnnouncements(ctx, abandoned)); err != nil {
 			return nil, err
 		}
 	}
@@ -76,9 +93,7 @@ func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, e
 		return nil, err
 	}
 	if o.Execute {
-		abandoned := time.Now().Add(-uploadAge)
 		_, err = a.AbortUploads(ctx, abandoned)
-		err = errors.Join(err, a.DropAnnouncements(ctx, abandoned))
 		p.Executed = true
 	}
 	return &p.Pruning, err
@@ -96,15 +111,31 @@ type pruner struct {
 	isRestored map[string]bool
 	// lastWhole has for each cluster the time of the last generation of all topics that stays.
 	lastWhole map[string]time.Time
+	// holes has the offsets of each listed chain that no piece has.
+	holes map[archive.Chain][]archive.Range
+	// hasIntact has the series of which a generation with all its pieces stays.
+	hasIntact map[series]bool
+	// isOvertaken is set if another prune has deleted a generation that was to stay. Then there are
+	// newer ones, and only they know which restores are unfinished.
+	isOvertaken bool
+}
+
+// series stands for the generations that replace each other.
+type series struct{ cluster, selection string }
+
+func (p *pruner) seriesOf(e archive.Entry) series {
+	if p.o.OnlyNewest {
+		return series{}
+	}
+	return series{e.Cluster, e.Selection}
 }
 
 // divide takes the entries with the newest first.
 func (p *pruner) divide(entries []archive.Entry) (kept, doomed []archive.Entry) {
-	type series struct{ cluster, selection string }
 	hasKept := map[series]bool{}
-	for i, e := range entries {
-		isLast := i == 0 || !p.o.OnlyNewest && !hasKept[series{e.Cluster, e.Selection}]
-		hasKept[series{e.Cluster, e.Selection}] = true
+	for _, e := range entries {
+		isLast := !hasKept[p.seriesOf(e)]
+		hasKept[p.seriesOf(e)] = true
 		switch {
 		case !e.At.Before(p.o.Before):
 			kept = append(kept, e)
@@ -117,6 +148,43 @@ func (p *pruner) divide(entries []archive.Entry) (kept, doomed []archive.Entry) 
 		}
 	}
 	return kept, doomed
+}
+
+func (p *pruner) listHoles(ctx context.Context) error {
+	p.holes = map[archive.Chain][]archive.Range{}
+	for listed, err := range p.archive.Chains(ctx, "") {
+		if err != nil {
+			return err
+		}
+		_, p.holes[listed.Chain] = listed.Pieces.Cover(archive.Range{To: math.MaxInt64})
+	}
+	return nil
+}
+
+func (p *pruner) isIntact(g *archive.Generation) bool {
+	for chain, wanted := range g.Ranges() {
+		holes, isListed := p.holes[chain]
+		if !isListed || slices.ContainsFunc(holes, wanted.Overlaps) {
+			return false
+		}
+	}
+	return true
+}
+
+// spareIntact returns the doomed generations that are older than an intact one which stays. A
+// generation that lacks pieces cannot be restored, so it replaces no other.
+func (p *pruner) spareIntact(ctx context.Context, doomed []archive.Entry) (rest []archive.Entry, _ error) {
+	for _, e := range doomed {
+		if p.hasIntact[p.seriesOf(e)] {
+			rest = append(rest, e)
+			continue
+		}
+		p.KeptForDamage = append(p.KeptForDamage, e.At)
+		if err := p.learn(ctx, []archive.Entry{e}); err != nil {
+			return nil, err
+		}
+	}
+	return rest, nil
 }
 
 // spareRestored returns the doomed generations that no unfinished restore needs. Later generations
@@ -140,6 +208,9 @@ func (p *pruner) learn(ctx context.Context, kept []archive.Entry) error {
 	summaries, err := survey(ctx, p.archive, kept, func(g *archive.Generation) {
 		p.isKnown[g.Entry] = true
 		p.needed.add(g)
+		if p.isIntact(g) {
+			p.hasIntact[p.seriesOf(g.Entry)] = true
+		}
 		for _, checksum := range g.Unfinished {
 			p.isRestored[checksum] = true
 		}
@@ -155,6 +226,7 @@ func (p *pruner) learn(ctx context.Context, kept []archive.Entry) error {
 			}
 		}
 	})
+	p.isOvertaken = p.isOvertaken || len(summaries) < len(kept)
 	for _, s := range summaries {
 		if s.Damage != "" {
 			return fmt.Errorf("%s. The prune has stopped, because the objects that this generation needs are unknown. "+
@@ -168,99 +240,6 @@ func (p *pruner) deleteGenerations(ctx context.Context, doomed []archive.Entry) 
 	var keys []string
 	for _, e := range doomed {
 		keys = append(keys, p.archive.Key(e))
-	}
-	return p.archive.Delete(ctx, keys)
-}
-
-// isGarbage reports whether a piece may go. That no generation needs it is not enough, because a
-// backup that is running or was interrupted may. Such a backup continues the newest chain of a log,
-// at or behind the start that the last generation has seen. A log that no generation has is either
-// deleted or new. A later generation of all topics shows that it is deleted. Otherwise only its age
-// tells, and a short period to keep must not make a running backup look old.
-func (p *pruner) isGarbage(chain archive.Chain, piece archive.Piece, lastWrittenMs int64) bool {
-	if p.needed.has(chain, piece) {
-		return false
-	}
-	if newest, isKnown := p.newest[chain.Log]; isKnown {
-		return chain.Number < newest.Chain || chain.Number == newest.Chain && piece.To <= newest.Start
-	}
-	lastWritten := time.UnixMilli(lastWrittenMs)
-	isGivenUp := lastWritten.Before(p.lastWhole[chain.Cluster]) || time.Since(lastWritten) > uploadAge
-	return isGivenUp && lastWritten.Before(p.o.Before)
-}
-
-// garbage is a piece that may go.
-type garbage struct {
-	chain archive.Chain
-	piece archive.Piece
-}
-
-func (p *pruner) deletePieces(ctx context.Context) error {
-	var found []garbage
-	for listed, err := range p.archive.Chains(ctx, "") {
-		if err != nil {
-			return err
-		}
-		var lastWrittenMs int64
-		for _, piece := range listed.Pieces {
-			lastWrittenMs = max(lastWrittenMs, piece.WrittenMs)
-		}
-		for _, piece := range listed.Pieces {
-			if p.isGarbage(listed.Chain, piece, lastWrittenMs) {
-				found = append(found, garbage{listed.Chain, piece})
-			}
-		}
-		if len(found) >= deletionsAtOnce {
-			if err := p.delete(ctx, found); err != nil {
-				return err
-			}
-			found = nil
-		}
-	}
-	return p.delete(ctx, found)
-}
-
-// delete announces the deletions, so that a running backup does not rely on these pieces.
-func (p *pruner) delete(ctx context.Context, found []garbage) error {
-	if !p.o.Execute || len(found) == 0 {
-		return p.deleteUnneeded(ctx, found)
-	}
-	var deletions []archive.Deletion
-	for _, g := range found {
-		deletions = append(deletions, archive.Deletion{Chain: g.chain, Offsets: g.piece.Range})
-	}
-	announcement, err := p.archive.Announce(ctx, deletions)
-	if err != nil {
-		return err
-	}
-	// After an error the announcement stays, because a deletion may still be on its way.
-	if err := p.deleteUnneeded(ctx, found); err != nil {
-		return err
-	}
-	return p.archive.Delete(ctx, []string{announcement})
-}
-
-// deleteUnneeded looks for new generations first. A backup may have taken up a log that had seemed
-// forgotten.
-func (p *pruner) deleteUnneeded(ctx context.Context, found []garbage) error {
-	entries, err := p.archive.Entries(ctx)
-	if err != nil {
-		return err
-	}
-	added := slices.DeleteFunc(entries, func(e archive.Entry) bool { return p.isKnown[e] })
-	if err := p.learn(ctx, added); err != nil {
-		return err
-	}
-	var keys []string
-	for _, g := range found {
-		if !p.needed.has(g.chain, g.piece) {
-			p.Pieces++
-			p.SizeBytes += g.piece.SizeBytes
-			keys = append(keys, p.archive.PieceKey(g.chain, g.piece))
-		}
-	}
-	if !p.o.Execute {
-		return nil
 	}
 	return p.archive.Delete(ctx, keys)
 }

@@ -2,6 +2,7 @@ package upkeep
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"gregor/internal/backup/archive"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
+	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/setup"
 	"gregor/test/kit"
 )
@@ -22,6 +24,7 @@ type fixture struct {
 	t             *testing.T
 	archive       *archive.Archive
 	afterDeletion func()
+	locksPieces   bool
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -31,6 +34,9 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) Delete(ctx context.Context, keys ...string) error {
+	if f.locksPieces && strings.Contains(strings.Join(keys, " "), "/records/") {
+		return inventory.Final(errors.New("the object is locked"))
+	}
 	if happen := f.afterDeletion; happen != nil {
 		f.afterDeletion = nil
 		defer happen()
@@ -46,7 +52,7 @@ func (f *fixture) piece(cluster, topic string, chain int32, from, to int64) {
 func (f *fixture) generation(age time.Duration, cluster, topic string, p archive.Partition) {
 	saved := &archive.Topic{Topic: spec.Topic{Name: topic, Partitions: 1}, Logs: []archive.Partition{p}}
 	kit.MustGet(f.archive.Write(f.t.Context(), &archive.Generation{ClusterID: cluster, At: time.Now().Add(-age),
-		Topics: []*archive.Topic{saved}}))
+		Topics: []*archive.Topic{saved}}, kit.MustGet(f.archive.NextNumber(f.t.Context()))))
 }
 
 func (f *fixture) wantAfter(o PruneOptions, want string) {
@@ -115,4 +121,43 @@ func TestAPruneNoticesAGenerationThatEndsMeanwhile(t *testing.T) {
 		f.afterDeletion = func() { f.generation(0, "c", "resumed", archive.Partition{End: 10}) }
 		f.wantAfter(PruneOptions{Before: time.Now()}, "resumed/0:0-10")
 	})
+}
+
+func TestTheAnnouncementsOfFailingPrunesDoNotPileUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.piece("c", "a", 0, 0, 10)
+		f.generation(0, "c", "a", archive.Partition{Start: 10, End: 10})
+		f.locksPieces = true
+		for range 3 {
+			time.Sleep(2 * uploadAge)
+			if _, err := Prune(t.Context(), f.archive, PruneOptions{Before: time.Now(), Execute: true}); err == nil {
+				t.Fatal("a prune has deleted a locked object")
+			}
+		}
+		chain := archive.Chain{Log: archive.Log{Cluster: "c", Topic: "a"}}
+		if announced := kit.MustGet(f.archive.Announced(t.Context()))[chain]; len(announced) != 1 {
+			t.Errorf("the piece is announced %d times, want once", len(announced))
+		}
+	})
+}
+
+func TestGenerationsAreInTheOrderOfTheirCuts(t *testing.T) {
+	f := newFixture(t)
+	write := func(name string, minute int, number int64) {
+		g := &archive.Generation{ClusterID: name, At: time.Date(2030, 1, 1, 0, minute, 0, 0, time.UTC)}
+		kit.MustGet(f.archive.Write(t.Context(), g, number))
+	}
+	write("ahead", 50, 1) // Its clock is wrong.
+	write("first", 1, 2)
+	write("second", 2, 3)
+	write("fourth", 4, 3)
+	write("third", 3, 2) // It has waited long for its cut, and ends last.
+	var got []string
+	for _, e := range kit.MustGet(f.archive.Entries(t.Context())) {
+		got = append(got, e.Cluster)
+	}
+	if want := "fourth third second first ahead"; strings.Join(got, " ") != want {
+		t.Errorf("got the generations %q, want %q", got, want)
+	}
 }

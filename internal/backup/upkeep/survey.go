@@ -3,10 +3,12 @@ package upkeep
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
 	"gregor/internal/backup/archive"
+	"gregor/internal/base/lists"
 	"gregor/internal/tiered/inventory"
 )
 
@@ -66,7 +68,7 @@ func List(ctx context.Context, a *archive.Archive) ([]Summary, error) {
 }
 
 // survey reads generations, and calls visit for each one that is intact, in order. It holds only a
-// few of them at a time.
+// few of them at a time. It leaves out those that a prune has deleted since they were listed.
 func survey(ctx context.Context, a *archive.Archive, entries []archive.Entry, visit func(*archive.Generation)) ([]Summary, error) {
 	summaries := []Summary{}
 	for some := range slices.Chunk(entries, readsAtOnce) {
@@ -82,7 +84,16 @@ func survey(ctx context.Context, a *archive.Archive, entries []archive.Entry, vi
 		if err != nil {
 			return nil, err
 		}
+		stored := some
+		if errors.Join(damage...) != nil {
+			if stored, err = stillStored(ctx, a, some); err != nil {
+				return nil, err
+			}
+		}
 		for i, e := range some {
+			if !slices.Contains(stored, e) {
+				continue
+			}
 			if damage[i] != nil {
 				summaries = append(summaries, Summary{At: e.At, Cluster: e.Cluster, Key: a.Key(e), Missing: []string{},
 					Damage: damage[i].Error()})
@@ -93,6 +104,16 @@ func survey(ctx context.Context, a *archive.Archive, entries []archive.Entry, vi
 		}
 	}
 	return summaries, nil
+}
+
+// stillStored returns the entries that a new listing has too.
+func stillStored(ctx context.Context, a *archive.Archive, entries []archive.Entry) ([]archive.Entry, error) {
+	listed, err := a.Entries(ctx)
+	isListed := map[archive.Entry]bool{}
+	for _, e := range listed {
+		isListed[e] = true
+	}
+	return lists.Filter(entries, func(e archive.Entry) bool { return isListed[e] }), err
 }
 
 // needs has the offsets that some generations need of each chain, as sorted ranges that do not
@@ -115,6 +136,6 @@ func (n needs) add(g *archive.Generation) {
 	}
 }
 
-func (n needs) has(chain archive.Chain, p archive.Piece) bool {
-	return slices.ContainsFunc(n[chain], p.Overlaps)
+func (n needs) has(chain archive.Chain, offsets archive.Range) bool {
+	return slices.ContainsFunc(n[chain], offsets.Overlaps)
 }

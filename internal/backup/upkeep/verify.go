@@ -44,47 +44,85 @@ func Verify(ctx context.Context, a *archive.Archive, at time.Time, progress *ato
 		}
 		entries = entries[:1]
 	}
-	v := &verifier{Verdict: Verdict{Generations: len(entries), Objects: len(entries), Damage: []string{}}, archive: a, progress: progress}
-	needed := needs{}
-	summaries, err := survey(ctx, a, entries, func(g *archive.Generation) {
-		needed.add(g)
-		_, err := a.OpenSecrets(g)
-		v.note(err)
-	})
+	v := &verifier{archive: a, progress: progress}
+	needed, err := v.checkGenerations(ctx, entries)
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range summaries {
-		if s.Damage != "" {
-			v.Damage = append(v.Damage, s.Damage)
+	if err := v.checkChains(ctx, needed); err != nil {
+		return nil, err
+	}
+	if len(v.flaws) > 0 {
+		// A prune deletes a generation before its pieces. So a piece that was missing is no damage
+		// if the generations that needed it are gone now.
+		if needed, err = v.checkGenerations(ctx, entries); err != nil {
+			return nil, err
 		}
 	}
-	err = v.checkChains(ctx, needed)
-	slices.Sort(v.Damage)
-	v.Damage = slices.Compact(v.Damage)
-	return &v.Verdict, err
+	if v.Generations == 0 {
+		return nil, errors.New("a prune has deleted the generations while they were checked. Repeat the command")
+	}
+	return v.conclude(needed), nil
 }
 
 type verifier struct {
 	Verdict
 	archive  *archive.Archive
 	progress *atomic.Int64
-	mu       sync.Mutex
+
+	mu    sync.Mutex
+	flaws []flaw
 }
 
-// note counts an error that says something about an object, and returns any other.
-func (v *verifier) note(err error) error {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	switch {
-	case errors.Is(err, archive.ErrNoKey):
-		v.Undecrypted++
-	case archive.IsLost(err):
-		v.Damage = append(v.Damage, err.Error())
-	default:
-		return err
+// flaw is a hole in a chain, or a piece that is damaged or cannot be decrypted.
+type flaw struct {
+	chain   archive.Chain
+	offsets archive.Range
+	err     error
+}
+
+// checkGenerations checks the generations themselves, and returns what they need. It replaces the
+// result of an earlier call.
+func (v *verifier) checkGenerations(ctx context.Context, entries []archive.Entry) (needs, error) {
+	v.Damage = []string{}
+	v.Undecrypted = 0
+	needed := needs{}
+	summaries, err := survey(ctx, v.archive, entries, func(g *archive.Generation) {
+		needed.add(g)
+		if _, err := v.archive.OpenSecrets(g); isFinding(err) {
+			v.count(err)
+		}
+	})
+	v.Generations = len(summaries)
+	for _, s := range summaries {
+		if s.Damage != "" {
+			v.Damage = append(v.Damage, s.Damage)
+		}
 	}
-	return nil
+	return needed, err
+}
+
+// isFinding reports whether an error says something about an object, and not about the store.
+func isFinding(err error) bool { return errors.Is(err, archive.ErrNoKey) || archive.IsLost(err) }
+
+func (v *verifier) count(finding error) {
+	if errors.Is(finding, archive.ErrNoKey) {
+		v.Undecrypted++
+	} else {
+		v.Damage = append(v.Damage, finding.Error())
+	}
+}
+
+func (v *verifier) conclude(needed needs) *Verdict {
+	for _, f := range v.flaws {
+		if needed.has(f.chain, f.offsets) {
+			v.count(f.err)
+		}
+	}
+	v.Objects += v.Generations
+	slices.Sort(v.Damage)
+	v.Damage = slices.Compact(v.Damage)
+	return &v.Verdict
 }
 
 func (v *verifier) checkChains(ctx context.Context, needed needs) error {
@@ -93,21 +131,22 @@ func (v *verifier) checkChains(ctx context.Context, needed needs) error {
 		piece archive.Piece
 	}
 	var objects []object
+	isListed := map[archive.Chain]bool{}
 	add := func(listed archive.Listed) {
 		for _, wanted := range needed[listed.Chain] {
 			_, holes := listed.Pieces.Cover(wanted)
 			for _, hole := range holes {
-				v.Damage = append(v.Damage, v.archive.ExplainHole(listed, hole))
+				v.flaws = append(v.flaws, flaw{listed.Chain, hole, errors.New(v.archive.ExplainHole(listed, hole))})
 			}
 		}
 		chain := listed.Chain
 		for _, p := range listed.Pieces {
-			if needed.has(chain, p) && !p.HasOtherSize {
+			if needed.has(chain, p.Range) && !p.HasOtherSize {
 				objects = append(objects, object{&chain, p})
 				v.SizeBytes += p.SizeBytes
 			}
 		}
-		delete(needed, chain)
+		isListed[chain] = true
 	}
 	for listed, err := range v.archive.Chains(ctx, "") {
 		if err != nil {
@@ -116,7 +155,9 @@ func (v *verifier) checkChains(ctx context.Context, needed needs) error {
 		add(listed)
 	}
 	for chain := range needed {
-		add(archive.Listed{Chain: chain})
+		if !isListed[chain] {
+			add(archive.Listed{Chain: chain})
+		}
 	}
 	v.Objects += len(objects)
 	buffers := archive.NewBuffers(readsAtOnce)
@@ -133,6 +174,12 @@ func (v *verifier) checkChains(ctx context.Context, needed needs) error {
 			}
 		}
 		v.progress.Add(o.piece.SizeBytes)
-		return v.note(err)
+		if !isFinding(err) {
+			return err
+		}
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		v.flaws = append(v.flaws, flaw{*o.chain, o.piece.Range, err})
+		return nil
 	})
 }

@@ -48,6 +48,10 @@ func (s *session) prune(ctx context.Context, o upkeep.PruneOptions) error {
 	for _, at := range p.KeptForRestore {
 		s.say("Generation %s stays, because a later one says that a restore from it has not ended.", backup.TimeText(at))
 	}
+	for _, at := range p.KeptForDamage {
+		s.say("Generation %s stays, because each newer one of its cluster and its topics lacks objects. gregor backup verify names them.",
+			backup.TimeText(at))
+	}
 	verb := "Would delete"
 	if o.Execute {
 		verb = "Deleted"

@@ -53,16 +53,26 @@ func TestAPruneKeepsTheGenerationOfAnUnfinishedRestore(t *testing.T) {
 	}
 	c.backUp(s)
 	c.run("topics --delete --topic orders")
-	path := s.objects("/orders/")[0]
-	intact := kit.MustGet(os.ReadFile(path))
-	kit.Must(t, os.WriteFile(path, make([]byte, len(intact)), 0o600))
-	c.fails("backup restore --execute --topics orders"+s.from, "has not ended")
-	kit.Must(t, os.WriteFile(path, intact, 0o600))
+	c.interruptRestore(s, "orders")
 
 	c.backUp(s)
 	s.run(0, "prune --keep 0s --execute", "Deleted 0 generations", "a restore from it has not ended")
 	c.restore(s, "--topics orders")
 	c.wantRecords("orders", "0:a")
+	c.backUp(s)
+	s.run(0, "prune --keep 0s --execute", "Deleted 2 generations")
+}
+
+func TestAPruneKeepsTheLastWholeGeneration(t *testing.T) {
+	t.Parallel()
+	c, s := start(t), newStore(t)
+	c.run("topics --create --topic orders")
+	for _, value := range []string{"a", "b", "c"} {
+		c.produce("orders", value)
+		c.backUp(s)
+	}
+	kit.Must(t, os.Remove(s.objects("/orders/")[2]))
+	s.run(0, "prune --keep 0s --execute", "Deleted 1 generation", "each newer one of its cluster and its topics lacks objects")
 	c.backUp(s)
 	s.run(0, "prune --keep 0s --execute", "Deleted 2 generations")
 }

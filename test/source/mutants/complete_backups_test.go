@@ -73,15 +73,15 @@ var completeBackups = []mutation{{
 	test: "TestDamagedObjectsAreRefusedByName",
 }, {
 	name: "a prune deletes the pieces of a running backup",
-	file: "backup/upkeep/prune.go",
+	file: "backup/upkeep/prune_pieces.go",
 	old:  "&& piece.To <= newest.Start",
 	new:  "",
 	pkg:  "internal/backup/upkeep",
 	test: "TestAPruneSparesWhatARunningBackupMayNeed",
 }, {
 	name: "a prune overlooks a new generation",
-	file: "backup/upkeep/prune.go",
-	old:  "if !p.needed.has(g.chain, g.piece) {",
+	file: "backup/upkeep/prune_pieces.go",
+	old:  "if !p.needed.has(g.chain, g.piece.Range) {",
 	new:  "if true {",
 	pkg:  "internal/backup/upkeep",
 	test: "TestAPruneNoticesAGenerationThatEndsMeanwhile",
