@@ -12,6 +12,11 @@ func (l *Log) Close() error {
 	l.flush.awaitIdle()
 	l.structure.Lock()
 	defer l.structure.Unlock()
+	// A running flush has already cleared the flags of the syncs that it has only begun. Beside it,
+	// Close would skip those syncs, and return before the log is durable.
+	if l.flush.takeTurn() {
+		defer l.flush.endTurn()
+	}
 	l.mu.Lock()
 	if l.closed {
 		l.mu.Unlock()

@@ -83,6 +83,28 @@ func (f *flusher) stop(err error) {
 	}
 }
 
+// takeTurn waits for the running flush, and keeps others from running until endTurn. It returns
+// false, without waiting any longer, if the log can no longer be flushed.
+func (f *flusher) takeTurn() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for f.running && f.err == nil {
+		f.cond.Wait()
+	}
+	if f.err != nil {
+		return false
+	}
+	f.running = true
+	return true
+}
+
+func (f *flusher) endTurn() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.running = false
+	f.cond.Broadcast()
+}
+
 // lower moves the recovery point back after a truncation. Log.mu is held, so no flush can advance
 // the recovery point at the same time.
 func (f *flusher) lower(end int64) {
@@ -129,11 +151,7 @@ func (l *Log) Flush(upTo int64) error {
 	for err == errFlushAgain {
 		err = l.flushTo(upTo, false)
 	}
-
-	f.mu.Lock()
-	f.running = false
-	f.cond.Broadcast()
-	f.mu.Unlock()
+	f.endTurn()
 	return err
 }
 
