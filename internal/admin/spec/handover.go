@@ -1,8 +1,10 @@
 package spec
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"gregor/internal/base/lists"
 
@@ -13,32 +15,80 @@ import (
 // refuses all later steps. So whoever administers the cluster in the end must be able to do that
 // right after this request.
 
-// prepareHandover keeps a plan from ending without an administrator. The caller is "" if its name
-// is unknown.
-func prepareHandover(has *Reading, changes []*Change, caller string) {
-	final := finalAlterACLs(has, changes)
-	denials := lists.Filter(changes, (*Change).deniesAlter)
-	// After such a denial only super users are left, and any new user may be one.
-	deniesAll := slices.ContainsFunc(denials, func(c *Change) bool { return c.acl.Principal == "User:*" })
-	for _, c := range changes {
-		// A user who can change ACLs gains nothing from being created early.
-		if c.isNewUser && (deniesAll || administers(final, "User:"+c.Name)) {
+// handover keeps a plan from ending without an administrator.
+type handover struct {
+	has     *Reading
+	changes []*Change
+	caller  string // caller is "" if its name is unknown.
+	// superUsers is empty if there are none, and also if the brokers do not name them.
+	superUsers []string
+}
+
+func (s *session) prepareHandover(ctx context.Context, h handover) error {
+	if !slices.ContainsFunc(h.changes, func(c *Change) bool { return c.Part == ACLs && c.Action == Create && c.acl.isOnCluster() }) {
+		return nil
+	}
+	brokers, err := s.brokerSettings(ctx, h.has.brokers, superUsersKey)
+	if err != nil {
+		return err
+	}
+	h.superUsers = superUsersOf(brokers)
+	h.createSuccessorsFirst()
+	h.refuseMovedDenials()
+	return nil
+}
+
+// superUsersOf returns the principals that any broker names in super.users.
+func superUsersOf(brokers []layers) (principals []string) {
+	for _, b := range brokers {
+		for principal := range strings.SplitSeq(b.value(superUsersKey, nil), ";") {
+			principal = strings.TrimSpace(principal)
+			if principal != "" {
+				principals = append(principals, principal)
+			}
+		}
+	}
+	return principals
+}
+
+// createSuccessorsFirst lets no new administrator wait for the ACLs on the cluster. A user who can
+// change ACLs gains nothing from being created early.
+func (h handover) createSuccessorsFirst() {
+	final := finalAlterACLs(h.has, h.changes)
+	// If the cluster has ACLs and none gives Alter, the caller is a super user, and stays one.
+	mayRelyOnACLs := hasAdministrator(finalAlterACLs(h.has, nil)) || !slices.ContainsFunc(h.has.ACLs, ACL.isOnCluster)
+	// If the plan leaves the cluster to super users who are not named, any new user may be one.
+	anyMayBe := len(h.superUsers) == 0 && mayRelyOnACLs && !hasAdministrator(final)
+	for _, c := range h.changes {
+		principal := "User:" + c.Name
+		if c.isNewUser && (anyMayBe || slices.Contains(h.superUsers, principal) || administers(final, principal)) {
 			c.isLate = false
 		}
 	}
-	freesSuccessor := func(c *Change) bool {
+}
+
+// refuseMovedDenials refuses to deny Alter to the caller while its successor is still denied.
+func (h handover) refuseMovedDenials() {
+	final := finalAlterACLs(h.has, h.changes)
+	at := slices.IndexFunc(h.changes, func(c *Change) bool {
 		return c.Part == ACLs && c.Action == Remove && c.acl.denies() && c.acl.decidesAlter() && administers(final, c.acl.Principal)
-	}
-	at := slices.IndexFunc(changes, freesSuccessor)
+	})
 	if at < 0 {
 		return
 	}
-	for _, denial := range denials {
-		if caller == "" || denial.acl.isFor("User:"+caller) {
-			denial.Refusal = fmt.Sprintf("it may stop this command while %s is still denied Alter, so this takes two applies: "+
-				"first without this denial, then with it", quoteIfOdd(changes[at].acl.Principal))
+	for _, c := range h.changes {
+		if c.Part == ACLs && c.Action == Create && c.acl.denies() && c.acl.decidesAlter() && h.mayBindCaller(*c.acl) {
+			c.Refusal = fmt.Sprintf("it may stop this command while %s is still denied Alter, so this takes two applies: "+
+				"first without this denial, then with it", quoteIfOdd(h.changes[at].acl.Principal))
 		}
 	}
+}
+
+func (h handover) mayBindCaller(a ACL) bool {
+	if h.caller != "" {
+		return a.isFor("User:"+h.caller) && !slices.Contains(h.superUsers, "User:"+h.caller)
+	}
+	return !slices.ContainsFunc(h.changes, func(c *Change) bool { return c.isNewUser && a.Principal == "User:"+c.Name })
 }
 
 // finalAlterACLs returns the ACLs that decide who has Alter on the cluster after the changes.
@@ -66,9 +116,8 @@ func administers(acls []ACL, principal string) bool {
 	})
 }
 
-func (a ACL) decidesAlter() bool { return a.isOnCluster() && a.includes(kmsg.ACLOperationAlter) }
-
-// deniesAlter reports whether the change creates a denial of Alter on the cluster.
-func (c *Change) deniesAlter() bool {
-	return c.Part == ACLs && c.Action == Create && c.acl.denies() && c.acl.decidesAlter()
+func hasAdministrator(acls []ACL) bool {
+	return slices.ContainsFunc(acls, func(a ACL) bool { return administers(acls, a.Principal) })
 }
+
+func (a ACL) decidesAlter() bool { return a.isOnCluster() && a.includes(kmsg.ACLOperationAlter) }

@@ -172,15 +172,14 @@ func warnOfOpenResources(wanted []ACL, removals []*Change) {
 
 func (k *keeper) learnSettings(brokers []layers) {
 	k.isBlind = len(brokers) == 0
+	for _, principal := range superUsersOf(brokers) {
+		k.needed[principal] = true
+	}
 	for _, b := range brokers {
 		k.ownTopics[b.value(schemasTopicKey, nil)] = true
 		k.ownTopics[b.value(auditTopicKey, nil)] = true
 		k.allowsEveryone = k.allowsEveryone || config.IsTrue(b.value(allowEveryoneKey, nil))
-		superUsers := b.value(superUsersKey, nil)
-		for principal := range strings.SplitSeq(superUsers, ";") {
-			k.needed[strings.TrimSpace(principal)] = true
-		}
-		if superUsers == "" && sasl.IsScram(strings.TrimSpace(b.value(brokersLoginKey, nil))) {
+		if b.value(superUsersKey, nil) == "" && sasl.IsScram(strings.TrimSpace(b.value(brokersLoginKey, nil))) {
 			k.hidesBrokersUser = true
 		}
 	}

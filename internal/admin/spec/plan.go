@@ -80,7 +80,9 @@ func NewPlan(ctx context.Context, client Client, wanted *Cluster, o Options) (*P
 		}
 	}
 	delayAfterRemovals(p.Changes)
-	prepareHandover(has, p.Changes, o.Caller)
+	if err := s.prepareHandover(ctx, handover{has: has, changes: p.Changes, caller: o.Caller}); err != nil {
+		return nil, err
+	}
 	p.refuseIdleDenials()
 	p.comparePasswords(ctx, has, o)
 	if err := s.findLosses(ctx, has, p.Changes); err != nil {

@@ -55,7 +55,7 @@ type step struct {
 // before permissions are created, and new users come after permissions are removed. ACLs on the
 // cluster come after all others, and denials and permissions share a request there: they decide
 // whether the caller may go on, and with allow.everyone.if.no.acl.found any first one locks it out.
-// For exceptions, see [delayAfterDenials], [delayAfterRemovals] and [prepareHandover].
+// For exceptions, see [delayAfterDenials], [delayAfterRemovals] and [handover].
 func steps() []step {
 	isTopicSetting := func(c *Change) bool {
 		return c.Part == Topics && !slices.Contains([]string{"", PartitionsKey, ReplicasKey}, c.Key)
