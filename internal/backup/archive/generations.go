@@ -119,17 +119,28 @@ func (a *Archive) Write(ctx context.Context, g *Generation, number int64) (sizeB
 	if err != nil {
 		return 0, err
 	}
-	for _, e := range entries {
-		if !e.At.After(g.At) {
-			number = max(number, e.Number)
-		}
-	}
 	g.Entry = Entry{
-		Number: number, At: g.At, Checksum: packed.Checksum(content),
+		Number: numberAmong(entries, number, g.At), At: g.At, Checksum: packed.Checksum(content),
 		Selection: SelectionWord(g.Selection), Cluster: ClusterWord(g.ClusterID),
 	}
 	sizeBytes = int64(len(content))
 	return sizeBytes, inventory.Retry(ctx, func() error { return a.store.Put(ctx, a.Key(g.Entry), bytes.NewReader(content), sizeBytes) })
+}
+
+// numberAmong returns the number of a generation, given the entries with the newest first. It is
+// above those of all earlier generations, unless that would put it after a later one.
+func numberAmong(entries []Entry, least int64, at time.Time) int64 {
+	number := least
+	for _, e := range slices.Backward(entries) {
+		switch {
+		case e.Number < least:
+		case e.At.After(at):
+			return e.Number
+		default:
+			number = e.Number + 1
+		}
+	}
+	return number
 }
 
 const secretsPurpose = "secrets"

@@ -11,12 +11,14 @@ import (
 	"gregor/internal/tiered/admin"
 )
 
-// readRestores adds the cluster's restores to those that the run knows. It forgets none, because a
-// topic that the run has left out is still only in the generation of its restore.
+// readRestores adds the cluster's restores to those that the run knows, and reports whether an
+// unfinished one is new. It forgets none, because a topic that the run has left out is still only
+// in the generation of its restore.
 //
 // It ignores errors. Only gregor answers, and only to a user who may restore, or describe the
 // cluster's settings.
-func (r *run) readRestores(ctx context.Context) {
+func (r *run) readRestores(ctx context.Context) (hasNew bool) {
+	known := len(r.unfinished) + len(r.restoring)
 	broker := r.Client.To(admin.AnyBroker)
 	restores, _ := backupwire.Restores(ctx, broker)
 	closed, _ := backupwire.TieredRestores(ctx, broker)
@@ -31,6 +33,7 @@ func (r *run) readRestores(ctx context.Context) {
 	r.restoring = slices.Concat(r.restoring, lists.Filter(closed, r.selects))
 	slices.Sort(r.restoring)
 	r.restoring = slices.Compact(r.restoring)
+	return len(r.unfinished)+len(r.restoring) > known
 }
 
 // retryWithoutRestoring repeats a read of the topics' offsets. A topic does not tell them while it

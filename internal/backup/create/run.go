@@ -90,16 +90,16 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 			flaws.spoiled = fmt.Errorf("%s. All who write the backup must use the same store and key, and nothing else may delete there",
 				stock.lost)
 		}
+		// A prune learns of a restore from the newest generation, so the cut must follow its begin.
+		hasNewRestore := r.readRestores(ctx)
 		switch {
-		case round < maxRounds && (flaws.spoiled != nil || len(flaws.warnings) > 0):
+		case round < maxRounds && (flaws.spoiled != nil || len(flaws.warnings) > 0 || hasNewRestore):
 			continue
 		case flaws.spoiled != nil:
 			return nil, fmt.Errorf("the backup is not complete after %d rounds: %w", round, flaws.spoiled)
 		}
 		g.Missing = append(g.Missing, flaws.warnings...)
 		g.WrittenBytes = r.writtenBytes
-		// A prune must learn of a restore that has begun during the copy.
-		r.readRestores(ctx)
 		g.RestoredFrom = r.restoredFrom
 		g.Unfinished = r.unfinished
 		if _, err := r.Archive.Write(ctx, g, number); err != nil {

@@ -55,10 +55,13 @@ func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, e
 	}
 	p := &pruner{
 		Pruning: Pruning{Deleted: []time.Time{}, KeptAsLast: []time.Time{}, KeptForRestore: []time.Time{}, KeptForDamage: []time.Time{}},
-		archive: a, o: o, isRestored: map[string]bool{}, lastWhole: map[string]time.Time{}, hasIntact: map[series]bool{},
+		archive: a, o: o, isRestored: map[string]bool{}, lastWhole: map[string]time.Time{}, lacksIntact: map[series]bool{},
 		isKnown: map[archive.Entry]bool{}, needed: needs{}, newest: map[archive.Log]archive.Partition{},
 	}
 	kept, doomed := p.divide(entries)
+	for _, e := range kept {
+		p.lacksIntact[seriesOf(e)] = true
+	}
 	if len(doomed) > 0 {
 		if err := p.listHoles(ctx); err != nil {
 			return nil, err
@@ -113,8 +116,8 @@ type pruner struct {
 	lastWhole map[string]time.Time
 	// holes has the offsets of each listed chain that no piece has.
 	holes map[archive.Chain][]archive.Range
-	// hasIntact has the series of which a generation with all its pieces stays.
-	hasIntact map[series]bool
+	// lacksIntact has the series of which generations stay, but so far none with all its pieces.
+	lacksIntact map[series]bool
 	// isOvertaken is set if another prune has deleted a generation that was to stay. Then there are
 	// newer ones, and only they know which restores are unfinished.
 	isOvertaken bool
@@ -123,19 +126,14 @@ type pruner struct {
 // series stands for the generations that replace each other.
 type series struct{ cluster, selection string }
 
-func (p *pruner) seriesOf(e archive.Entry) series {
-	if p.o.OnlyNewest {
-		return series{}
-	}
-	return series{e.Cluster, e.Selection}
-}
+func seriesOf(e archive.Entry) series { return series{e.Cluster, e.Selection} }
 
 // divide takes the entries with the newest first.
 func (p *pruner) divide(entries []archive.Entry) (kept, doomed []archive.Entry) {
 	hasKept := map[series]bool{}
-	for _, e := range entries {
-		isLast := !hasKept[p.seriesOf(e)]
-		hasKept[p.seriesOf(e)] = true
+	for i, e := range entries {
+		isLast := i == 0 || !p.o.OnlyNewest && !hasKept[seriesOf(e)]
+		hasKept[seriesOf(e)] = true
 		switch {
 		case !e.At.Before(p.o.Before):
 			kept = append(kept, e)
@@ -171,11 +169,11 @@ func (p *pruner) isIntact(g *archive.Generation) bool {
 	return true
 }
 
-// spareIntact returns the doomed generations that are older than an intact one which stays. A
+// spareIntact returns the doomed generations without those that stand in for a damaged one. A
 // generation that lacks pieces cannot be restored, so it replaces no other.
 func (p *pruner) spareIntact(ctx context.Context, doomed []archive.Entry) (rest []archive.Entry, _ error) {
 	for _, e := range doomed {
-		if p.hasIntact[p.seriesOf(e)] {
+		if !p.lacksIntact[seriesOf(e)] {
 			rest = append(rest, e)
 			continue
 		}
@@ -209,7 +207,7 @@ func (p *pruner) learn(ctx context.Context, kept []archive.Entry) error {
 		p.isKnown[g.Entry] = true
 		p.needed.add(g)
 		if p.isIntact(g) {
-			p.hasIntact[p.seriesOf(g.Entry)] = true
+			delete(p.lacksIntact, seriesOf(g.Entry))
 		}
 		for _, checksum := range g.Unfinished {
 			p.isRestored[checksum] = true

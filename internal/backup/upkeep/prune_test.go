@@ -152,12 +152,15 @@ func TestGenerationsAreInTheOrderOfTheirCuts(t *testing.T) {
 	write("first", 1, 2)
 	write("second", 2, 3)
 	write("fourth", 4, 3)
-	write("third", 3, 2) // It has waited long for its cut, and ends last.
+	write("third", 3, 2) // It has waited long for its cut, and is overtaken.
+	write("fifth", 5, 5)
+	write("seventh", 7, 5) // It has waited long for its cut too, but overtakes the next one.
+	write("sixth", 6, 6)
 	var got []string
 	for _, e := range kit.MustGet(f.archive.Entries(t.Context())) {
 		got = append(got, e.Cluster)
 	}
-	if want := "fourth third second first ahead"; strings.Join(got, " ") != want {
+	if want := "seventh sixth fifth fourth third second first ahead"; strings.Join(got, " ") != want {
 		t.Errorf("got the generations %q, want %q", got, want)
 	}
 }

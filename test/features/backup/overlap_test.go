@@ -45,7 +45,11 @@ func (c *cluster) interruptRestore(s *store, topic string) {
 
 func TestABackupNoticesARestoreThatBeginsMeanwhile(t *testing.T) {
 	t.Parallel()
-	for name, needsSecondRound := range map[string]bool{"one round": false, "two rounds": true} {
+	for name, before := range map[string]func(*cluster, *store){
+		"alone":              func(*cluster, *store) {},
+		"after a deletion":   func(c *cluster, _ *store) { c.deleteBelow("other", 2) },
+		"after a new backup": func(c *cluster, s *store) { c.backUp(s) },
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, s := start(t), newStore(t)
@@ -58,12 +62,10 @@ func TestABackupNoticesARestoreThatBeginsMeanwhile(t *testing.T) {
 			c.produce("other", "b c")
 			c.commit("app", "other", 1)
 			kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(c.options(s.archive()), func() {
-				if needsSecondRound {
-					c.deleteBelow("other", 2)
-				}
+				before(c, s)
 				c.interruptRestore(s, "orders")
 			})))
-			s.run(0, "prune --keep 0s --execute", "Deleted 0 generations", "a restore from it has not ended")
+			s.run(0, "prune --keep 0s --execute", "a restore from it has not ended")
 			c.restore(s, "--topics orders")
 			c.wantRecords("orders", "0:a")
 		})

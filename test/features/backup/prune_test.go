@@ -67,12 +67,16 @@ func TestAPruneKeepsTheLastWholeGeneration(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
 	c.run("topics --create --topic orders")
+	c.run("topics --create --topic other")
+	var times []string
 	for _, value := range []string{"a", "b", "c"} {
 		c.produce("orders", value)
-		c.backUp(s)
+		c.backUp(s, "--topics other")
+		times = append(times, c.backUp(s).At)
 	}
 	kit.Must(t, os.Remove(s.objects("/orders/")[2]))
-	s.run(0, "prune --keep 0s --execute", "Deleted 1 generation", "each newer one of its cluster and its topics lacks objects")
+	s.run(0, "prune --keep 0s --forget-others", "Would delete 4 generations", "Generation "+times[1]+" stays")
+	s.run(0, "prune --keep 0s --execute", "Deleted 3 generations", "each newer one of its cluster and its topics lacks objects")
 	c.backUp(s)
 	s.run(0, "prune --keep 0s --execute", "Deleted 2 generations")
 }

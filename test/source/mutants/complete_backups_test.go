@@ -11,8 +11,8 @@ var completeBackups = []mutation{{
 }, {
 	name: "a cut counts although compaction has overtaken its copy",
 	file: "backup/create/run.go",
-	old:  "(flaws.spoiled != nil || len(flaws.warnings) > 0)",
-	new:  "flaws.spoiled != nil",
+	old:  "flaws.spoiled != nil || len(flaws.warnings) > 0 ||",
+	new:  "flaws.spoiled != nil ||",
 	pkg:  "test/features/backup",
 	test: "TestAKeyIsNotLostIfCompactionOvertakesTheCopy",
 }, {
