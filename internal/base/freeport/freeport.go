@@ -21,6 +21,33 @@ func Reserve() (*Port, error) {
 		return nil, fmt.Errorf("find a free port: %w", err)
 	}
 	defer l.Close()
+	return occupy(l)
+}
+
+// firstEphemeral is the lowest port that any common system hands out by itself.
+const firstEphemeral = 32768
+
+// Claim returns an error if a port is in use. Otherwise the system does not hand the port out for
+// about a minute.
+func Claim(port int) error {
+	l, err := net.Listen("tcp", fmt.Sprint("localhost:", port))
+	if err != nil {
+		return err
+	}
+	defer l.Close()
+	if port < firstEphemeral {
+		return nil
+	}
+	p, err := occupy(l)
+	if err != nil {
+		return err
+	}
+	p.Release()
+	return nil
+}
+
+// occupy connects to a listener.
+func occupy(l net.Listener) (_ *Port, err error) {
 	p := &Port{Addr: l.Addr().String()}
 	if p.dialed, err = net.Dial("tcp", p.Addr); err != nil {
 		return nil, fmt.Errorf("reserve a port: %w", err)

@@ -2,7 +2,6 @@ package up
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 
@@ -23,15 +22,7 @@ func (s *start) chooseFree(ports ...*int) (err error) {
 	return nil
 }
 
-func tryPort(port int) error {
-	l, err := net.Listen("tcp", fmt.Sprint("localhost:", port))
-	if err != nil {
-		return err
-	}
-	return l.Close()
-}
-
-func isFree(port int) bool { return tryPort(port) == nil }
+func isFree(port int) bool { return freeport.Claim(port) == nil }
 
 // plannedPorts lists the ports that have been assigned during this start. Nothing listens on them
 // yet, so they still appear to be free.
@@ -67,7 +58,7 @@ func (p *plannedPorts) take(wanted int) int {
 func (s *start) checkPorts(l *layout) error {
 	ports := l.brokerPorts()
 	for _, port := range ports {
-		err := tryPort(port)
+		err := freeport.Claim(port)
 		if err == nil {
 			continue
 		}

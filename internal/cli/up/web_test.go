@@ -2,6 +2,8 @@ package up
 
 import (
 	"fmt"
+	"net"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -31,4 +33,26 @@ func TestConsolesAndRegistriesLeaveThePortsOfBrokersAlone(t *testing.T) {
 			t.Errorf("broker 2 has port %d, but the consoles and registries get %v", port, urls)
 		}
 	}
+}
+
+// Between the choice of a port and the start of its broker, the system must not give the port to
+// another connection.
+func TestAConsolesPortIsReservedUntilItsBrokerListens(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems let a connection ask for a reserved port")
+	}
+	peer := kit.MustGet(net.Listen("tcp", "127.0.0.1:0"))
+	defer peer.Close()
+	var address *net.TCPAddr
+	kit.Until(t, "the console gets the port that it prefers", func() bool {
+		probe := kit.MustGet(net.Listen("tcp", "127.0.0.1:0"))
+		address = probe.Addr().(*net.TCPAddr)
+		kit.Must(t, probe.Close())
+		return webURL(&plannedPorts{}, address.Port+webPortOffset) == localURL(address.Port)
+	})
+	if conn, err := net.DialTCP("tcp", address, peer.Addr().(*net.TCPAddr)); err == nil {
+		conn.Close()
+		t.Errorf("a connection has taken port %d", address.Port)
+	}
+	kit.Must(t, kit.MustGet(net.ListenTCP("tcp", address)).Close())
 }
