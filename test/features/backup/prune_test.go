@@ -13,6 +13,7 @@ import (
 	"gregor/internal/backup/create"
 	"gregor/internal/backup/upkeep"
 	"gregor/internal/storage/objstore"
+	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/setup"
 	"gregor/test/kit"
 )
@@ -75,7 +76,9 @@ func TestAPruneKeepsTheLastWholeGeneration(t *testing.T) {
 		times = append(times, c.backUp(s).At)
 	}
 	kit.Must(t, os.Remove(s.objects("/orders/")[2]))
-	s.run(0, "prune --keep 0s --forget-others", "Would delete 4 generations", "Generation "+times[1]+" stays")
+	// Unlike the JSON of a backup, a message keeps the zeros at the end of the milliseconds.
+	lastWhole := backup.TimeText(kit.MustGet(time.Parse(time.RFC3339, times[1])))
+	s.run(0, "prune --keep 0s --forget-others", "Would delete 4 generations", "Generation "+lastWhole+" stays")
 	s.run(0, "prune --keep 0s --execute", "Deleted 3 generations", "each newer one of its cluster and its topics lacks objects")
 	c.backUp(s)
 	s.run(0, "prune --keep 0s --execute", "Deleted 2 generations")
