@@ -22,7 +22,7 @@ func IsLoopback(host string) bool {
 // the case if User:ANONYMOUS is a super user, and the listener requires neither a login nor a
 // certificate. The argument is a function that returns the value of a broker setting, or "".
 func OpenListeners(setting func(key string) string) (open []Listener) {
-	if setting(authorizerKey) == "" || !slices.Contains(splitPrincipals(setting(superUsersKey)), "User:ANONYMOUS") {
+	if setting(authorizerKey) == "" || !slices.Contains(SplitPrincipals(setting(superUsersKey)), "User:ANONYMOUS") {
 		return nil
 	}
 	protocols := map[string]string{}

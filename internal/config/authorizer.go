@@ -27,9 +27,10 @@ func isZooKeeperAuthorizer(class string) bool { return slices.Contains(ZooKeeper
 func (v *Values) HasAuthorizer() bool { return v.String(authorizerKey) != "" }
 
 // SuperUsers returns the principals that may do everything, such as "User:admin".
-func (v *Values) SuperUsers() []string { return splitPrincipals(v.String(superUsersKey)) }
+func (v *Values) SuperUsers() []string { return SplitPrincipals(v.String(superUsersKey)) }
 
-func splitPrincipals(text string) (users []string) {
+// SplitPrincipals returns the principals in a value of super.users.
+func SplitPrincipals(text string) (users []string) {
 	// The separator is a semicolon, because the distinguished names of certificates contain commas.
 	for user := range strings.SplitSeq(text, ";") {
 		user = strings.TrimSpace(user)

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"gregor/internal/base/lists"
+	"gregor/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -41,12 +41,7 @@ func (s *session) prepareHandover(ctx context.Context, h handover) error {
 // superUsersOf returns the principals that any broker names in super.users.
 func superUsersOf(brokers []layers) (principals []string) {
 	for _, b := range brokers {
-		for principal := range strings.SplitSeq(b.value(superUsersKey, nil), ";") {
-			principal = strings.TrimSpace(principal)
-			if principal != "" {
-				principals = append(principals, principal)
-			}
-		}
+		principals = append(principals, config.SplitPrincipals(b.value(superUsersKey, nil))...)
 	}
 	return principals
 }
