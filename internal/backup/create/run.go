@@ -90,7 +90,7 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 			flaws.spoiled = fmt.Errorf("%s. All who write the backup must use the same store and key, and nothing else may delete there",
 				stock.lost)
 		}
-		// A prune learns of a restore from the newest generation, so the cut must follow its begin.
+		// A prune learns of a restore from the newest generation, so a new restore needs a new cut.
 		hasNewRestore := r.readRestores(ctx)
 		switch {
 		case round < maxRounds && (flaws.spoiled != nil || len(flaws.warnings) > 0 || hasNewRestore):

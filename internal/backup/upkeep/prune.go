@@ -70,11 +70,11 @@ func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, e
 	if err := p.learn(ctx, kept); err != nil {
 		return nil, err
 	}
-	doomed, err = p.spareIntact(ctx, doomed)
+	doomed, err = p.spare(ctx, doomed, p.replacesDamaged, &p.KeptForDamage)
 	if err != nil {
 		return nil, err
 	}
-	doomed, err = p.spareRestored(ctx, doomed)
+	doomed, err = p.spare(ctx, doomed, p.isBeingRestored, &p.KeptForRestore)
 	if err != nil {
 		return nil, err
 	}
@@ -169,31 +169,25 @@ func (p *pruner) isIntact(g *archive.Generation) bool {
 	return true
 }
 
-// spareIntact returns the doomed generations without those that stand in for a damaged one. A
-// generation that lacks pieces cannot be restored, so it replaces no other.
-func (p *pruner) spareIntact(ctx context.Context, doomed []archive.Entry) (rest []archive.Entry, _ error) {
-	for _, e := range doomed {
-		if !p.lacksIntact[seriesOf(e)] {
-			rest = append(rest, e)
-			continue
-		}
-		p.KeptForDamage = append(p.KeptForDamage, e.At)
-		if err := p.learn(ctx, []archive.Entry{e}); err != nil {
-			return nil, err
-		}
-	}
-	return rest, nil
-}
+// replacesDamaged reports whether a generation must stay because all newer ones of its series lack
+// pieces. Those cannot be restored.
+func (p *pruner) replacesDamaged(e archive.Entry) bool { return p.lacksIntact[seriesOf(e)] }
 
-// spareRestored returns the doomed generations that no unfinished restore needs. Later generations
-// lack the topics of such a restore, so its generation may be the only copy of them.
-func (p *pruner) spareRestored(ctx context.Context, doomed []archive.Entry) (rest []archive.Entry, _ error) {
+// isBeingRestored reports whether an unfinished restore needs a generation. Later generations lack
+// the topics of such a restore, so its generation may be the only copy of them.
+func (p *pruner) isBeingRestored(e archive.Entry) bool { return p.isRestored[e.Checksum] }
+
+// spare lets the doomed generations stay that are needed, adds their times to spared, and returns
+// the others. It reads each one before it asks for the next, because that may change the answer.
+func (p *pruner) spare(
+	ctx context.Context, doomed []archive.Entry, isNeeded func(archive.Entry) bool, spared *[]time.Time,
+) (rest []archive.Entry, _ error) {
 	for _, e := range doomed {
-		if !p.isRestored[e.Checksum] {
+		if !isNeeded(e) {
 			rest = append(rest, e)
 			continue
 		}
-		p.KeptForRestore = append(p.KeptForRestore, e.At)
+		*spared = append(*spared, e.At)
 		if err := p.learn(ctx, []archive.Entry{e}); err != nil {
 			return nil, err
 		}
