@@ -39,10 +39,10 @@ func (d *Delta) Apply(record Record) error {
 			Endpoints:   endpointsOf(r.EndPoints),
 			Features:    featuresOf(r.Features),
 		}
-		d.next.controllers.set(d.owner, intKey(c.ID), c)
+		setValue(&d.next.controllers, d.owner, intKey(c.ID), c)
 		d.noteOlderNode(c.Features)
 	case *UnregisterControllerRecord:
-		d.next.controllers.delete(d.owner, intKey(r.ControllerID))
+		deleteKey(&d.next.controllers, d.owner, intKey(r.ControllerID))
 	case *ConfigRecord:
 		d.setConfig(r)
 	case *FeatureLevelRecord:
@@ -54,22 +54,22 @@ func (d *Delta) Apply(record Record) error {
 		d.next.schemaIDs = raiseSchemaIDs(d.next.schemaIDs, r.HighestSchemas)
 	case *AccessControlEntryRecord:
 		d.acls[r.ID] = struct{}{}
-		d.next.acls.set(d.owner, string(r.ID[:]), r)
+		setValue(&d.next.acls, d.owner, string(r.ID[:]), r)
 	case *RemoveAccessControlEntryRecord:
 		d.acls[r.ID] = struct{}{}
-		d.next.acls.delete(d.owner, string(r.ID[:]))
+		deleteKey(&d.next.acls, d.owner, string(r.ID[:]))
 	case *UserScramCredentialRecord:
 		d.scram = true
-		d.next.scram.set(d.owner, scramKey(r.Mechanism, r.Name), r)
+		setValue(&d.next.scram, d.owner, scramKey(r.Mechanism, r.Name), r)
 	case *RemoveUserScramCredentialRecord:
 		d.scram = true
-		d.next.scram.delete(d.owner, scramKey(r.Mechanism, r.Name))
+		deleteKey(&d.next.scram, d.owner, scramKey(r.Mechanism, r.Name))
 	case *DelegationTokenRecord:
 		d.tokens = true
-		d.next.tokens.set(d.owner, r.TokenID, r)
+		setValue(&d.next.tokens, d.owner, r.TokenID, r)
 	case *RemoveDelegationTokenRecord:
 		d.tokens = true
-		d.next.tokens.delete(d.owner, r.TokenID)
+		deleteKey(&d.next.tokens, d.owner, r.TokenID)
 	case *NoOpRecord:
 		d.loadDeleted(r.DeletedTopics)
 		d.loadFormerOwners(r)
@@ -98,8 +98,8 @@ func (d *Delta) addTopic(r *TopicRecord) error {
 }
 
 func (d *Delta) storeTopic(t *Topic) {
-	d.next.topics.set(d.owner, t.Name, t)
-	d.next.topicsByID.set(d.owner, string(t.ID[:]), t)
+	setValue(&d.next.topics, d.owner, t.Name, t)
+	setValue(&d.next.topicsByID, d.owner, string(t.ID[:]), t)
 }
 
 // ownTopic returns the TopicDelta of a topic. The caller may modify its field New, which is a copy
@@ -168,8 +168,8 @@ func (d *Delta) removeTopic(r *RemoveTopicRecord) error {
 		return fmt.Errorf("%w: no topic has id %s", ErrInconsistent, r.TopicID)
 	}
 	d.rememberOwner(topic.Name, topic.ID)
-	d.next.topics.delete(d.owner, topic.Name)
-	d.next.topicsByID.delete(d.owner, string(r.TopicID[:]))
+	deleteKey(&d.next.topics, d.owner, topic.Name)
+	deleteKey(&d.next.topicsByID, d.owner, string(r.TopicID[:]))
 	for _, p := range topic.Partitions {
 		d.next.partitions.add(p, -1)
 	}
@@ -270,8 +270,8 @@ func (d *Delta) setQuota(r *ClientQuotaRecord) {
 	}
 	key := quotaKey(r.Entity)
 	if len(next.Values) == 0 {
-		d.next.quotas.delete(d.owner, key)
+		deleteKey(&d.next.quotas, d.owner, key)
 	} else {
-		d.next.quotas.set(d.owner, key, next)
+		setValue(&d.next.quotas, d.owner, key, next)
 	}
 }

@@ -15,9 +15,9 @@ func (d *Delta) setBroker(id int32, next *Broker) {
 	}
 	d.indexFeatures(d.next.Broker(id), next)
 	if next == nil {
-		d.next.brokers.delete(d.owner, intKey(id))
+		deleteKey(&d.next.brokers, d.owner, intKey(id))
 	} else {
-		d.next.brokers.set(d.owner, intKey(id), next)
+		setValue(&d.next.brokers, d.owner, intKey(id), next)
 	}
 	if d.brokers[id] == nil {
 		d.brokers[id] = &BrokerDelta{Old: d.base.Broker(id)}

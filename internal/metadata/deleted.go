@@ -30,10 +30,10 @@ type deletedTopics struct {
 
 // WasDeleted reports whether a topic is known to be permanently deleted, so that its local and
 // remote records may be removed. It returns false for a topic in the trash.
-func (i *Image) WasDeleted(id UUID) bool { return i.deleted.numbers.get(string(id[:])) != "" }
+func (i *Image) WasDeleted(id UUID) bool { return valueAt(i.deleted.numbers, string(id[:])) != "" }
 
 // DeletedTopics returns the ids for which WasDeleted is true, the oldest first.
-func (i *Image) DeletedTopics() iter.Seq[UUID] { return i.deleted.inOrder.values() }
+func (i *Image) DeletedTopics() iter.Seq[UUID] { return allValues(i.deleted.inOrder) }
 
 // HasDeletions reports whether this delta may have added to the list of permanently deleted topics.
 func (d *Delta) HasDeletions() bool { return d.deletions }
@@ -87,15 +87,15 @@ func (d *Delta) rememberDeleted(id UUID) {
 	deleted := &d.next.deleted
 	deleted.count++
 	number := string(binary.BigEndian.AppendUint64(nil, deleted.count))
-	deleted.inOrder.set(d.owner, number, id)
-	deleted.numbers.set(d.owner, string(id[:]), number)
+	setValue(&deleted.inOrder, d.owner, number, id)
+	setValue(&deleted.numbers, d.owner, string(id[:]), number)
 	if deleted.inOrder.size > MaxDeletedTopics {
 		d.forgetDeleted(deleted.oldest())
 	}
 }
 
 func (t *deletedTopics) oldest() UUID {
-	for id := range t.inOrder.values() {
+	for id := range allValues(t.inOrder) {
 		return id
 	}
 	return ZeroUUID
@@ -105,9 +105,9 @@ func (t *deletedTopics) oldest() UUID {
 // created, because a restored topic reuses its old id.
 func (d *Delta) forgetDeleted(id UUID) {
 	deleted := &d.next.deleted
-	if number := deleted.numbers.get(string(id[:])); number != "" {
-		deleted.numbers.delete(d.owner, string(id[:]))
-		deleted.inOrder.delete(d.owner, number)
+	if number := valueAt(deleted.numbers, string(id[:])); number != "" {
+		deleteKey(&deleted.numbers, d.owner, string(id[:]))
+		deleteKey(&deleted.inOrder, d.owner, number)
 	}
 }
 

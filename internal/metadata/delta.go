@@ -82,9 +82,9 @@ func (d *Delta) Image(offset int64, epoch int32) *Image {
 	for resource, values := range d.configs {
 		key := resource.key()
 		if len(values) == 0 {
-			d.next.configs.delete(d.owner, key)
+			deleteKey(&d.next.configs, d.owner, key)
 		} else {
-			d.next.configs.set(d.owner, key, values)
+			setValue(&d.next.configs, d.owner, key, values)
 		}
 		if resource.Kind == TopicConfig {
 			d.indexValidation(resource.Name, values)

@@ -39,7 +39,7 @@ type formerOwners struct {
 // has only the given topic name. Its batch is in the given partition of __consumer_offsets, and has
 // the given leader epoch. The topic may be deleted by now. The id is zero if the topic is unknown.
 func (i *Image) TopicOfOlderCommit(name string, partition, leaderEpoch int32) UUID {
-	owners := i.formerOwners.byName.get(name)
+	owners := valueAt(i.formerOwners.byName, name)
 	for _, former := range owners {
 		if int(partition) < len(former.EndEpochs) && leaderEpoch < former.EndEpochs[partition] {
 			return former.TopicID
@@ -70,8 +70,8 @@ func (d *Delta) rememberOwner(name string, id UUID) {
 		// All offsets are gone, and the leader epochs will start at 0 again.
 		starts := list.starts
 		*list = formerOwners{areTracked: true}
-		for key, start := range starts.from("") {
-			list.starts.set(d.owner, key, OlderBrokerStart{BrokerID: start.BrokerID})
+		for key, start := range entriesFrom(starts, "") {
+			setValue(&list.starts, d.owner, key, OlderBrokerStart{BrokerID: start.BrokerID})
 		}
 	case list.count < maxFormerOwners && list.count*len(offsets.Partitions) < maxFormerOwnerEpochs:
 		d.addFormerOwners(FormerOwner{Name: name, TopicID: id})
@@ -80,7 +80,7 @@ func (d *Delta) rememberOwner(name string, id UUID) {
 
 // noteNewOwner updates the former owners of a name that a topic has just taken.
 func (d *Delta) noteNewOwner(name string, isFromTrash bool) {
-	if isFromTrash && !awaitsSuccessor(d.next.formerOwners.byName.get(name)) {
+	if isFromTrash && !awaitsSuccessor(valueAt(d.next.formerOwners.byName, name)) {
 		// A restored topic brings its own offsets. An offset that an unknown topic has left under
 		// the name must not replace them.
 		d.rememberOwner(name, ZeroUUID)
@@ -91,10 +91,10 @@ func (d *Delta) noteNewOwner(name string, isFromTrash bool) {
 // endOwnership limits the last former owner of a name to the leader epochs that have ended by now.
 func (d *Delta) endOwnership(name string) {
 	list := &d.next.formerOwners
-	if !awaitsSuccessor(list.byName.get(name)) {
+	if !awaitsSuccessor(valueAt(list.byName, name)) {
 		return
 	}
-	owners := slices.Clone(list.byName.get(name))
+	owners := slices.Clone(valueAt(list.byName, name))
 	last := len(owners) - 1
 	owners[last].EndEpochs = d.next.endEpochs()
 	if last > 0 && slices.Equal(owners[last].EndEpochs, owners[last-1].EndEpochs) {
@@ -102,14 +102,14 @@ func (d *Delta) endOwnership(name string) {
 		owners = owners[:last]
 		list.count--
 	}
-	list.byName.set(d.owner, name, owners)
+	setValue(&list.byName, d.owner, name, owners)
 }
 
 // addFormerOwners appends owners that all have the same name.
 func (d *Delta) addFormerOwners(owners ...FormerOwner) {
 	list := &d.next.formerOwners
 	name := owners[0].Name
-	list.byName.set(d.owner, name, slices.Concat(list.byName.get(name), owners))
+	setValue(&list.byName, d.owner, name, slices.Concat(valueAt(list.byName, name), owners))
 	list.count += len(owners)
 }
 
@@ -120,7 +120,7 @@ func (d *Delta) loadFormerOwners(r *NoOpRecord) {
 		d.next.formerOwners = formerOwners{areTracked: true}
 	}
 	for _, start := range r.OlderBrokerStarts {
-		d.next.formerOwners.starts.set(d.owner, intKey(start.BrokerID), start)
+		setValue(&d.next.formerOwners.starts, d.owner, intKey(start.BrokerID), start)
 	}
 	if len(r.FormerOwners) > 0 {
 		d.addFormerOwners(r.FormerOwners...)
@@ -132,8 +132,8 @@ func (i *Image) formerOwnerRecords(yield func(Record) bool) bool {
 		return true
 	}
 	recordOf := func(owners []FormerOwner) Record { return &NoOpRecord{FormerOwners: owners} }
-	first := &NoOpRecord{HasHadOlderBroker: true, OlderBrokerStarts: slices.Collect(i.formerOwners.starts.values())}
-	return yield(first) && all(i.formerOwners.byName.values(), yield, recordOf)
+	first := &NoOpRecord{HasHadOlderBroker: true, OlderBrokerStarts: slices.Collect(allValues(i.formerOwners.starts))}
+	return yield(first) && all(allValues(i.formerOwners.byName), yield, recordOf)
 }
 
 // RecoverFormerOwners replaces the former owners by those of the image that a recovery starts from.
@@ -147,7 +147,7 @@ func (d *Delta) RecoverFormerOwners(backup *Image) {
 	// Assume that each free or changed name got a new owner right after the backup, in records that
 	// are lost.
 	lost := NewDelta(backup)
-	for name := range backup.formerOwners.byName.from("") {
+	for name := range entriesFrom(backup.formerOwners.byName, "") {
 		lost.endOwnership(name)
 	}
 	for t := range d.next.Topics() {

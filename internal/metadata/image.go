@@ -50,19 +50,19 @@ func (i *Image) Epoch() int32 { return i.epoch }
 
 // Topic returns a topic by its name, or nil.
 func (i *Image) Topic(name string) *Topic {
-	return i.topics.get(name)
+	return valueAt(i.topics, name)
 }
 
 // TopicByID returns a topic by its id, or nil.
 func (i *Image) TopicByID(id UUID) *Topic {
-	return i.topicsByID.get(string(id[:]))
+	return valueAt(i.topicsByID, string(id[:]))
 }
 
 // Topics returns all topics, sorted by name.
-func (i *Image) Topics() iter.Seq[*Topic] { return i.topics.values() }
+func (i *Image) Topics() iter.Seq[*Topic] { return allValues(i.topics) }
 
 // TopicsFrom is like Topics, but skips the names that sort before the given one.
-func (i *Image) TopicsFrom(from string) iter.Seq[*Topic] { return i.topics.valuesFrom(from) }
+func (i *Image) TopicsFrom(from string) iter.Seq[*Topic] { return valuesFrom(i.topics, from) }
 
 // WithTopicsOf returns a copy of i that uses the topics of other. It saves memory when a process
 // holds two images with equal topics.
@@ -86,18 +86,18 @@ func (i *Image) Partition(topic string, id int32) *Partition {
 
 // Broker returns a registered broker, or nil.
 func (i *Image) Broker(id int32) *Broker {
-	return i.brokers.get(intKey(id))
+	return valueAt(i.brokers, intKey(id))
 }
 
 // Brokers returns all registered brokers, including fenced ones, sorted by id.
-func (i *Image) Brokers() iter.Seq[*Broker] { return i.brokers.values() }
+func (i *Image) Brokers() iter.Seq[*Broker] { return allValues(i.brokers) }
 
 // Controllers returns the registered controllers, sorted by id.
-func (i *Image) Controllers() iter.Seq[*Controller] { return i.controllers.values() }
+func (i *Image) Controllers() iter.Seq[*Controller] { return allValues(i.controllers) }
 
 // Controller returns a registered controller, or nil.
 func (i *Image) Controller(id int32) *Controller {
-	return i.controllers.get(intKey(id))
+	return valueAt(i.controllers, intKey(id))
 }
 
 // ConfigKind is Kafka's type of a configuration resource.
@@ -138,13 +138,13 @@ func (r ConfigResource) key() string { return string([]byte{byte(r.Kind)}) + r.N
 
 // Config returns the dynamic settings of a resource, or nil. The caller must not modify the map.
 func (i *Image) Config(kind ConfigKind, name string) map[string]string {
-	return i.configs.get(ConfigResource{kind, name}.key())
+	return valueAt(i.configs, ConfigResource{kind, name}.key())
 }
 
 // Configs returns all resources with settings, sorted by kind and name.
 func (i *Image) Configs() iter.Seq2[ConfigResource, map[string]string] {
 	return func(yield func(ConfigResource, map[string]string) bool) {
-		for key, values := range i.configs.from("") {
+		for key, values := range entriesFrom(i.configs, "") {
 			if !yield(ConfigResource{ConfigKind(key[0]), key[1:]}, values) {
 				return
 			}
@@ -155,7 +155,7 @@ func (i *Image) Configs() iter.Seq2[ConfigResource, map[string]string] {
 // ConfigsOf returns the names and the settings of the resources of one kind, sorted by name.
 func (i *Image) ConfigsOf(kind ConfigKind) iter.Seq2[string, map[string]string] {
 	return func(yield func(string, map[string]string) bool) {
-		for key, values := range i.configs.from(ConfigResource{Kind: kind}.key()) {
+		for key, values := range entriesFrom(i.configs, ConfigResource{Kind: kind}.key()) {
 			if ConfigKind(key[0]) != kind || !yield(key[1:], values) {
 				return
 			}
@@ -171,7 +171,7 @@ func (i *Image) Features() map[string]int16 { return i.features }
 func (i *Image) NextProducerID() int64 { return i.nextProducerID }
 
 // Quotas returns all client quotas, sorted by key.
-func (i *Image) Quotas() iter.Seq[*Quota] { return i.quotas.values() }
+func (i *Image) Quotas() iter.Seq[*Quota] { return allValues(i.quotas) }
 
 // QuotasSince yields the old and the new value of each quota that may have changed since an earlier
 // image. A value is nil if the quota was created or removed. The cost is proportional to the number
@@ -182,19 +182,19 @@ func (i *Image) QuotasSince(earlier *Image) iter.Seq2[*Quota, *Quota] {
 
 // Quota returns the quota of exactly this entity, or nil.
 func (i *Image) Quota(entity []QuotaEntity) *Quota {
-	return i.quotas.get(quotaKey(entity))
+	return valueAt(i.quotas, quotaKey(entity))
 }
 
 // ACLs returns the access control entries, sorted by id.
-func (i *Image) ACLs() iter.Seq[*AccessControlEntryRecord] { return i.acls.values() }
+func (i *Image) ACLs() iter.Seq[*AccessControlEntryRecord] { return allValues(i.acls) }
 
 // ACL returns the access control entry with an id, or nil.
 func (i *Image) ACL(id UUID) *AccessControlEntryRecord {
-	return i.acls.get(string(id[:]))
+	return valueAt(i.acls, string(id[:]))
 }
 
 // ScramCredentials returns the SCRAM credentials, sorted by mechanism and user.
-func (i *Image) ScramCredentials() iter.Seq[*UserScramCredentialRecord] { return i.scram.values() }
+func (i *Image) ScramCredentials() iter.Seq[*UserScramCredentialRecord] { return allValues(i.scram) }
 
 // ScramCredentialsSince yields the old and the new value of each SCRAM credential that may have
 // changed since an earlier image. See [Image.QuotasSince] for the details.
@@ -204,7 +204,7 @@ func (i *Image) ScramCredentialsSince(earlier *Image) iter.Seq2[*UserScramCreden
 
 // ScramCredential returns the stored credential of a user for one mechanism, or nil.
 func (i *Image) ScramCredential(mechanism int8, user string) *UserScramCredentialRecord {
-	return i.scram.get(scramKey(mechanism, user))
+	return valueAt(i.scram, scramKey(mechanism, user))
 }
 
 // ScramVersion is a comparable token for the SCRAM credentials of an image. Images with equal
@@ -219,11 +219,11 @@ func (i *Image) ScramVersion() ScramVersion { return ScramVersion{i.scram} }
 
 // DelegationToken returns the delegation token with an id, or nil.
 func (i *Image) DelegationToken(id string) *DelegationTokenRecord {
-	return i.tokens.get(id)
+	return valueAt(i.tokens, id)
 }
 
 // DelegationTokens returns the delegation tokens, sorted by id.
-func (i *Image) DelegationTokens() iter.Seq[*DelegationTokenRecord] { return i.tokens.values() }
+func (i *Image) DelegationTokens() iter.Seq[*DelegationTokenRecord] { return allValues(i.tokens) }
 
 func intKey(id int32) string {
 	return string([]byte{byte(id >> 24), byte(id >> 16), byte(id >> 8), byte(id)})

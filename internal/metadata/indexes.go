@@ -33,7 +33,7 @@ func (i *Image) NumNotPreferred() int { return i.partitions.notPreferred }
 // higher, or nil if there is none.
 func (i *Image) BrokerSupporting(feature string) *Broker {
 	prefix := featureKey(feature)
-	for key, id := range i.supporters.from(prefix) {
+	for key, id := range entriesFrom(i.supporters, prefix) {
 		if !strings.HasPrefix(key, prefix) {
 			break
 		}
@@ -52,12 +52,12 @@ func (d *Delta) indexFeatures(old, next *Broker) {
 	was, is := supportedBy(old), supportedBy(next)
 	for name, levels := range was {
 		if levels.Max > 0 && is[name].Max <= 0 {
-			d.next.supporters.delete(d.owner, featureKey(name)+intKey(old.ID))
+			deleteKey(&d.next.supporters, d.owner, featureKey(name)+intKey(old.ID))
 		}
 	}
 	for name, levels := range is {
 		if levels.Max > 0 && was[name].Max <= 0 {
-			d.next.supporters.set(d.owner, featureKey(name)+intKey(next.ID), next.ID)
+			setValue(&d.next.supporters, d.owner, featureKey(name)+intKey(next.ID), next.ID)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func supportedBy(b *Broker) map[string]VersionRange {
 
 // ValidatedTopic returns the name of the first topic that has schema validation enabled, or "".
 func (i *Image) ValidatedTopic() string {
-	for topic := range i.validated.from("") {
+	for topic := range entriesFrom(i.validated, "") {
 		return topic
 	}
 	return ""
@@ -79,8 +79,8 @@ func (i *Image) ValidatedTopic() string {
 
 func (d *Delta) indexValidation(topic string, overrides map[string]string) {
 	if ValidationOf(topic, overrides) == nil {
-		d.next.validated.delete(d.owner, topic)
+		deleteKey(&d.next.validated, d.owner, topic)
 	} else {
-		d.next.validated.set(d.owner, topic, struct{}{})
+		setValue(&d.next.validated, d.owner, topic, struct{}{})
 	}
 }

@@ -19,16 +19,16 @@ import (
 func (d *Delta) noteProcess(b *Broker) {
 	list := &d.next.formerOwners
 	if HasTrash(b.Features) {
-		list.starts.delete(d.owner, intKey(b.ID))
+		deleteKey(&list.starts, d.owner, intKey(b.ID))
 		return
 	}
 	list.areTracked = true
 	// A broker that was unregistered keeps its start, because b may still be the same process.
 	old := d.next.Broker(b.ID)
 	hasRestarted := old != nil && old.Incarnation != b.Incarnation
-	isNew := old == nil && !list.starts.has(intKey(b.ID))
+	isNew := old == nil && !hasKey(list.starts, intKey(b.ID))
 	if hasRestarted || isNew {
-		list.starts.set(d.owner, intKey(b.ID), OlderBrokerStart{BrokerID: b.ID, Epochs: d.next.offsetsEpochs()})
+		setValue(&list.starts, d.owner, intKey(b.ID), OlderBrokerStart{BrokerID: b.ID, Epochs: d.next.offsetsEpochs()})
 	}
 }
 
@@ -36,7 +36,7 @@ func (d *Delta) noteProcess(b *Broker) {
 // still write in a lower one.
 func (i *Image) endEpochs() []int32 {
 	var older []int32
-	for start := range i.formerOwners.starts.values() {
+	for start := range allValues(i.formerOwners.starts) {
 		older = append(older, start.BrokerID)
 	}
 	ends := i.offsetsEpochs()
@@ -54,7 +54,7 @@ func (i *Image) endEpochs() []int32 {
 // firstEpochOf returns the first epoch in which the last process of an older broker can have led a
 // partition of __consumer_offsets.
 func (i *Image) firstEpochOf(broker int32, partition int) int32 {
-	if epochs := i.formerOwners.starts.get(intKey(broker)).Epochs; partition < len(epochs) {
+	if epochs := valueAt(i.formerOwners.starts, intKey(broker)).Epochs; partition < len(epochs) {
 		return epochs[partition]
 	}
 	// The start is unknown, or the partition is newer than the process.

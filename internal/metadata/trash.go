@@ -47,10 +47,10 @@ func (t *TrashedTopic) SettingsAs(name string) map[string]string {
 }
 
 // Trashed returns the topic with this id in the trash, or nil.
-func (i *Image) Trashed(id UUID) *TrashedTopic { return i.trash.get(string(id[:])) }
+func (i *Image) Trashed(id UUID) *TrashedTopic { return valueAt(i.trash, string(id[:])) }
 
 // Trash returns the topics of the trash, sorted by id. Several may have the same name.
-func (i *Image) Trash() iter.Seq[*TrashedTopic] { return i.trash.values() }
+func (i *Image) Trash() iter.Seq[*TrashedTopic] { return allValues(i.trash) }
 
 // TrashChanged reports whether anything in the trash may have changed.
 func (d *Delta) TrashChanged() bool { return d.base.trash != d.next.trash }
@@ -162,7 +162,7 @@ func (p *Partition) nextComeback(topic string, departures []Departure) *Partitio
 
 func (d *Delta) storeTrashed(t *TrashedTopic) {
 	t.owner = d.owner
-	d.next.trash.set(d.owner, string(t.ID[:]), t)
+	setValue(&d.next.trash, d.owner, string(t.ID[:]), t)
 }
 
 // ownTrashed returns a modifiable version of a topic in the trash, or nil for an unknown id. It
@@ -182,7 +182,7 @@ func (d *Delta) ownTrashed(id UUID) *TrashedTopic {
 func (d *Delta) takeFromTrash(id UUID) *TrashedTopic {
 	t := d.next.Trashed(id)
 	if t != nil {
-		d.next.trash.delete(d.owner, string(id[:]))
+		deleteKey(&d.next.trash, d.owner, string(id[:]))
 	}
 	return t
 }

@@ -18,10 +18,10 @@ func TestTreeIsASortedMapWithVersions(t *testing.T) {
 			next, want, o := trees[i], maps.Clone(plain[i]), new(owner)
 			for _, key := range rapid.SliceOf(keys).Draw(t, "keys") {
 				if rapid.Bool().Draw(t, "delete") {
-					next.delete(o, key)
+					deleteKey(&next, o, key)
 					delete(want, key)
 				} else {
-					next.set(o, key, &key)
+					setValue(&next, o, key, &key)
 					want[key] = &key
 				}
 			}
@@ -48,12 +48,12 @@ func TestTreeIsASortedMapWithVersions(t *testing.T) {
 }
 
 func checkTree(t *rapid.T, got tree[*string], want map[string]*string, first string) {
-	if all := maps.Collect(got.from("")); !maps.Equal(all, want) || got.size != len(want) || got.get(first) != want[first] {
-		t.Fatalf("the tree has %v, the size %d, and %v at %q, want %v", all, got.size, got.get(first), first, want)
+	if all := maps.Collect(entriesFrom(got, "")); !maps.Equal(all, want) || got.size != len(want) || valueAt(got, first) != want[first] {
+		t.Fatalf("the tree has %v, the size %d, and %v at %q, want %v", all, got.size, valueAt(got, first), first, want)
 	}
 	var keys []string
-	for key := range got.from(first) {
-		keys = append(keys, *got.get(key))
+	for key := range entriesFrom(got, first) {
+		keys = append(keys, *valueAt(got, key))
 	}
 	wantKeys := slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(key string) bool { return key < first })
 	if !slices.Equal(keys, wantKeys) {
