@@ -15,6 +15,7 @@ GO_LDFLAGS="-X $package.linkedVersion=${source% *} -X $package.linkedCommit=${so
 export CGO_ENABLED=0
 # Decision 22 has the reasons for these flags.
 flags='-trimpath -buildvcs=false -gcflags=all=-dwarf=false'
-[ "${1:-}" != flags ] || exec echo "$flags"
+tools='-toolexec=env GOGC=off GOMEMLIMIT=768MiB'
+[ "${1:-}" != flags ] || exec echo "$flags '$tools'"
 # shellcheck disable=SC2086 # a list of words
-exec "${GO:-go}" build $flags -ldflags="-s -w ${GO_LDFLAGS:-}" "$@" ./cmd/gregor
+exec "${GO:-go}" build $flags "$tools" -ldflags="-s -w ${GO_LDFLAGS:-}" "$@" ./cmd/gregor
