@@ -27,18 +27,19 @@ var (
 // without their event logs. If a seed panics, the remaining seeds still run.
 func shareSeeds(t *testing.T, first uint64, count int) {
 	end := first + uint64(count)
+	perProcess := uint64(min(seedsPerProcess, (count+*processes-1) / *processes))
 	starts := make(chan uint64)
 	var workers sync.WaitGroup
 	for range *processes {
 		workers.Go(func() {
 			for start := range starts {
-				for next, last := start, min(start+seedsPerProcess, end); next < last; {
+				for next, last := start, min(start+perProcess, end); next < last; {
 					next = runChild(t, next, last)
 				}
 			}
 		})
 	}
-	for start := first; start < end; start += seedsPerProcess {
+	for start := first; start < end; start += perProcess {
 		starts <- start
 	}
 	close(starts)
