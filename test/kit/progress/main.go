@@ -1,12 +1,14 @@
 // Progress runs a command line of "go test -json", and prints each package as soon as it has ended.
 //
 // Without -json, go test prints the packages in a fixed order, so one slow package hides the
-// results of all later packages, and the run looks stuck.
+// results of all later packages, and the run looks stuck. It prints the output of the tests that
+// fail, and with -v that of all tests. A run in which no test has passed is a failure.
 package main
 
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -25,16 +27,16 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: progress go test -json PACKAGE...")
 		os.Exit(2)
 	}
-	fmt.Println("Testing. The first run also compiles the tests, which takes a few minutes.")
 	start := time.Now()
 	r := newReport(os.Stdout)
+	r.isVerbose = slices.Contains(os.Args, "-v")
 	cmd := exec.Command(os.Args[1], os.Args[2:]...)
 	cmd.Stdout = r
 	cmd.Stderr = os.Stderr
-	err := cmd.Run()
+	err := r.verdict(cmd.Run())
 	fmt.Printf("%d passed, %d failed, %d skipped\n", r.counts["pass"], r.counts["fail"], r.counts["skip"])
 	if err != nil {
-		fmt.Printf("FAIL: %v; failed packages: %s\n", err, strings.Join(r.failed, " "))
+		fmt.Printf("FAIL: %v\n", err)
 		os.Exit(1)
 	}
 	fmt.Println("The tests took", time.Since(start).Round(time.Second))
@@ -50,6 +52,7 @@ type event struct {
 // report turns the events that are written to it into lines for people.
 type report struct {
 	out       io.Writer
+	isVerbose bool
 	unread    []byte
 	printedAt time.Time
 
@@ -62,6 +65,17 @@ type report struct {
 
 func newReport(out io.Writer) *report {
 	return &report{out: out, printedAt: time.Now(), output: map[string]map[string][]string{}, counts: map[string]int{}}
+}
+
+// verdict returns why the run has failed, or nil. err is the result of the go command.
+func (r *report) verdict(err error) error {
+	if err != nil {
+		return fmt.Errorf("%w; failed packages: %s", err, strings.Join(r.failed, " "))
+	}
+	if r.counts["pass"] == 0 {
+		return errors.New("no test has run; with -v, each skipped test says why")
+	}
+	return nil
 }
 
 func (r *report) Write(p []byte) (int, error) {
@@ -86,6 +100,10 @@ func (r *report) add(e event) {
 	case "build-output":
 		fmt.Fprint(r.out, e.Output)
 	case "output":
+		if r.isVerbose {
+			fmt.Fprint(r.out, e.Output)
+			return
+		}
 		if r.output[e.Package] == nil {
 			r.output[e.Package] = map[string][]string{}
 		}

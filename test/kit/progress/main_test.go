@@ -28,3 +28,14 @@ not an event
 		t.Errorf("got\n%s\nwant\n%s", got.String(), want)
 	}
 }
+
+func TestARunWithoutAPassedTestFails(t *testing.T) {
+	r := newReport(io.Discard)
+	r.add(event{Action: "skip", Package: "p", Test: "TestNeedsRoot"})
+	r.add(event{Action: "pass", Package: "p"})
+	if r.verdict(nil) == nil {
+		t.Error("got no error for a run whose only test was skipped")
+	}
+	r.add(event{Action: "pass", Package: "q", Test: "TestGood"})
+	kit.Must(t, r.verdict(nil))
+}
