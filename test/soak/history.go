@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// history records the last run of each job. It is saved to a file between soak tests, so that
-// several short soak tests together cover all jobs.
+// history records the last run of each check. It is saved to a file between soaks, so that
+// several short soaks together cover all checks.
 type history struct {
 	path   string
 	commit string             // the commit that this soak tests
-	last   map[string]lastRun // by the name of the job
+	last   map[string]lastRun // by the name of the check
 }
 
 type lastRun struct {
@@ -40,9 +40,8 @@ func readHistory(path, commit string) (*history, error) {
 	return h, nil
 }
 
-// note saves a job's result immediately, because the soak test may be killed during its next job.
-// It first merges newer results from the file, which a soak test in another Git clone may have
-// written.
+// note saves a result immediately, because the soak may be killed during its next check.
+// It first merges newer results from the file, which a soak in another clone may have written.
 func (h *history) note(r result) error {
 	if stored, err := readHistory(h.path, h.commit); err == nil {
 		for name, run := range stored.last {
@@ -51,7 +50,7 @@ func (h *history) note(r result) error {
 			}
 		}
 	}
-	h.last[r.job.name] = lastRun{Ended: time.Now(), Commit: h.commit, Passed: r.err == nil}
+	h.last[r.check.name] = lastRun{Ended: time.Now(), Commit: h.commit, Passed: r.err == nil}
 	text, err := json.MarshalIndent(h.last, "", "\t")
 	if err != nil {
 		return err
@@ -65,16 +64,16 @@ func (h *history) note(r result) error {
 	return os.Rename(h.path+".new", h.path)
 }
 
-// open returns the names of the jobs whose last run failed, and the names of the remaining jobs
+// open returns the names of the checks whose last run failed, and the names of the remaining checks
 // that have not run on this commit.
-func (h *history) open(jobs []job) (failed, untried []string) {
-	for _, j := range jobs {
-		last, ran := h.last[j.name]
+func (h *history) open(checks []check) (failed, untried []string) {
+	for _, c := range checks {
+		last, ran := h.last[c.name]
 		switch {
 		case ran && !last.Passed:
-			failed = append(failed, j.name)
+			failed = append(failed, c.name)
 		case last.Commit != h.commit:
-			untried = append(untried, j.name)
+			untried = append(untried, c.name)
 		}
 	}
 	return failed, untried

@@ -9,7 +9,7 @@ func TestTwoSoaksShareTheHistory(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "soak.json")
 	for _, name := range []string{"first", "second"} {
 		h := &history{path: path, commit: "c", last: map[string]lastRun{}}
-		if err := h.note(result{job: job{name: name}}); err != nil {
+		if err := h.note(result{check: check{name: name}}); err != nil {
 			t.Fatal(err)
 		}
 	}

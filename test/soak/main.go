@@ -2,14 +2,13 @@
 // it in the root of the repository. It goes on after a failure, and at the end lists each one with
 // the command that replays it.
 //
-// Each check is a job. The soak runs one job at a time, starting with the job that ran longest ago.
-// A history in the user's cache stores when each job last ran and whether it passed, so several
-// short soaks together cover all jobs. The final report also names the jobs that have not run on
-// this commit.
+// The checks belong to seven jobs, each with a share of the time. A soak of two hours runs every
+// check, and spends the remaining time on new seeds. A shorter one gives each job its share, and
+// begins with the checks that ran longest ago, so several short soaks together cover all of them.
+// A history in the user's cache stores when each check last ran, and whether it passed.
 //
-// A package becomes a job automatically if its tests contain a fuzz target, use rapid, or take a
-// seed, size or time limit from test/kit. A check with its own Makefile target needs an entry in
-// suites.
+// A test is found automatically if it is a fuzz target, uses rapid, or takes a seed, size or time
+// limit from test/kit. A check with its own Makefile target needs an entry in jobs.go.
 package main
 
 import (
@@ -29,9 +28,9 @@ import (
 )
 
 func main() {
-	duration := flag.Duration("for", 20*time.Minute, "no job starts after this time")
-	only := flag.String("only", "", "a regular expression: run only the jobs with such a name")
-	logs := flag.String("logs", "build/soak", "the directory for the output of the jobs")
+	duration := flag.Duration("for", wholeSoak, "how long the soak takes")
+	only := flag.String("only", "", "a regular expression: run only the jobs and checks with such a name")
+	logs := flag.String("logs", "build/soak", "the directory for the output of the checks")
 	flag.Parse()
 	if err := soak(*duration, *only, *logs); err != nil {
 		fmt.Fprintln(os.Stderr, "soak:", err)
@@ -48,10 +47,10 @@ func soak(duration time.Duration, only, logs string) error {
 	if err != nil {
 		return err
 	}
-	jobs = slices.DeleteFunc(jobs, func(j job) bool { return !wanted.MatchString(j.name) })
+	jobs = matching(jobs, wanted)
 	if len(jobs) == 0 {
 		return fmt.Errorf(
-			"no job has a name like %s; examples are faults, bench-short, test internal/storage/log and fuzz internal/protocol/wire", only)
+			"no job or check has a name like %s; examples are faults, bench-short and test internal/storage/log", only)
 	}
 	if err := os.MkdirAll(logs, 0o755); err != nil {
 		return err
@@ -60,11 +59,24 @@ func soak(duration time.Duration, only, logs string) error {
 	if err != nil {
 		return err
 	}
-	// Ctrl-C also reaches the job that runs, because it is in the same process group.
+	// Ctrl-C also reaches the check that runs, because it is in the same process group.
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	r := runner{out: os.Stdout, logs: logs, history: earlier, random: rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))}
 	return report(os.Stdout, jobs, earlier, r.run(interrupted, jobs, duration))
+}
+
+// matching returns the jobs with a wanted name, and of the other jobs the checks with such a name.
+func matching(jobs []job, wanted *regexp.Regexp) (chosen []job) {
+	for _, j := range jobs {
+		if !wanted.MatchString(j.name) {
+			j.checks = slices.DeleteFunc(slices.Clone(j.checks), func(c check) bool { return !wanted.MatchString(c.name) })
+		}
+		if len(j.checks) > 0 {
+			chosen = append(chosen, j)
+		}
+	}
+	return chosen
 }
 
 // historyOfUser reads the record of earlier soak runs. It is kept in the user's cache directory, so

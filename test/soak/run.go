@@ -12,36 +12,31 @@ import (
 	"time"
 )
 
-// runner runs one job at a time, because some of them compare times and need the machine for
+// runner runs one check at a time, because some of them compare times and need the machine for
 // themselves.
 type runner struct {
-	out     io.Writer // gets a line for each job
-	logs    string    // the directory for the output of the jobs
+	out     io.Writer // gets a line for each check
+	logs    string    // the directory for the output of the checks
 	history *history
 	random  *rand.Rand
 }
 
-// result is one run of a job.
+// result is one run of a check.
 type result struct {
-	job     job
+	job     string
+	check   check
 	command string // the command line, including the seeds
 	log     string // the path of the output, which is kept only after a failure
+	took    time.Duration
 	err     error
 }
 
-// run runs one job after another until duration has passed, and lets the last job finish. An
-// interrupted job is left out of the results.
+// run runs the checks that the schedule chooses. An interrupted check is left out of the results.
 func (r runner) run(interrupted context.Context, jobs []job, duration time.Duration) (results []result) {
-	s := newSchedule(jobs, r.history)
-	for end := time.Now().Add(duration); time.Now().Before(end); {
-		j, ok := s.next()
-		if !ok {
-			break
-		}
-		fmt.Fprintf(r.out, "%-45s", j.name)
-		began := time.Now()
-		done := r.runOne(j)
-		took := time.Since(began)
+	s := newSchedule(jobs, r.history, duration)
+	for j, c, ok := s.next(); ok; j, c, ok = s.next() {
+		fmt.Fprintf(r.out, "%-50s", c.name)
+		done := r.runOne(j, c)
 		if interrupted.Err() != nil {
 			fmt.Fprintln(r.out, "interrupted")
 			break
@@ -50,8 +45,8 @@ func (r runner) run(interrupted context.Context, jobs []job, duration time.Durat
 		if done.err != nil {
 			verdict = "FAILED"
 		}
-		fmt.Fprintf(r.out, "%-7s %4.0f s\n", verdict, took.Seconds())
-		if err := s.finished(done, took); err != nil {
+		fmt.Fprintf(r.out, "%-7s %4.0f s\n", verdict, done.took.Seconds())
+		if err := s.finished(done); err != nil {
 			fmt.Fprintln(r.out, "The next soak will not know this result:", err)
 		}
 		results = append(results, done)
@@ -59,14 +54,20 @@ func (r runner) run(interrupted context.Context, jobs []job, duration time.Durat
 	return results
 }
 
-func (r runner) runOne(j job) result {
+func (r runner) runOne(j job, c check) result {
 	seed := 1 + r.random.Uint64N(1<<40) // rapid treats 0 as no seed
 	done := result{
-		job:     j,
-		command: fmt.Sprintf("GREGOR_SOAK=1 GREGOR_SEED=%d RAPID_SEED=%d %s", seed, seed, j.command),
-		log:     filepath.Join(r.logs, fmt.Sprintf("%s-%d.log", strings.NewReplacer(" ", "-", "/", "-").Replace(j.name), seed)),
+		job:     j.name,
+		check:   c,
+		command: c.command,
+		log:     filepath.Join(r.logs, fmt.Sprintf("%s-%d.log", strings.NewReplacer(" ", "-", "/", "-").Replace(c.name), seed)),
 	}
+	if !c.isPlain {
+		done.command = fmt.Sprintf("GREGOR_SOAK=1 GREGOR_SEED=%d RAPID_SEED=%d %s", seed, seed, c.command)
+	}
+	began := time.Now()
 	done.err = runShell(done.command, done.log)
+	done.took = time.Since(began)
 	if done.err == nil {
 		_ = os.Remove(done.log) // a file that stays does no harm
 	}

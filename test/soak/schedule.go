@@ -6,37 +6,62 @@ import (
 	"time"
 )
 
-// schedule chooses the next job of a soak run. It prefers the job that ran least recently, counting
-// earlier soak runs too.
+// schedule chooses the checks of one soak.
 //
-// Among jobs that have never run, it prefers the kind of job that has used the least time so far.
-// So even a short first run covers every kind.
+// No check is repeated before all have run. The next check is from the job that has used the least
+// of its share, and within that job it is the one that ran longest ago, also in an earlier soak.
 type schedule struct {
-	jobs    []job // the jobs that may still run
-	history *history
-	spent   map[string]time.Duration // the time used by each kind of job
+	jobs     []job
+	history  *history
+	duration time.Duration
+
+	elapsed time.Duration
+	spent   map[string]time.Duration // by the name of the job
+	took    map[string]time.Duration // by the name of the check; it has only those that have run
 }
 
-func newSchedule(jobs []job, h *history) *schedule {
-	return &schedule{jobs: slices.Clone(jobs), history: h, spent: map[string]time.Duration{}}
+func newSchedule(jobs []job, h *history, duration time.Duration) *schedule {
+	return &schedule{jobs: jobs, history: h, duration: duration, spent: map[string]time.Duration{}, took: map[string]time.Duration{}}
 }
 
-// next returns the job to run next, or false if no job is worth repeating.
-func (s *schedule) next() (job, bool) {
-	if len(s.jobs) == 0 {
-		return job{}, false
+// next returns the check to run next with its job, or false if the soak is over.
+func (s *schedule) next() (job, check, bool) {
+	if j, c, ok := s.choose(s.isDue); ok {
+		return j, c, true
 	}
-	return slices.MinFunc(s.jobs, func(a, b job) int {
-		byAge := s.history.last[a.name].Ended.Compare(s.history.last[b.name].Ended)
-		return cmp.Or(byAge, cmp.Compare(s.spent[a.kind], s.spent[b.kind]))
-	}), true
+	return s.choose(s.isWorthRepeating)
 }
 
-// finished counts the time of a job, and stores its result.
-func (s *schedule) finished(r result, took time.Duration) error {
-	s.spent[r.job.kind] += took
-	if r.job.once {
-		s.jobs = slices.DeleteFunc(s.jobs, func(j job) bool { return j == r.job })
+// isDue reports whether a check is to have its first run. When the time is up, that holds only in
+// a whole soak, and for a job that has had no turn.
+func (s *schedule) isDue(j job, c check) bool {
+	_, hasRun := s.took[c.name]
+	_, hadTurn := s.spent[j.name]
+	return !hasRun && (s.elapsed < s.duration || s.duration >= wholeSoak || !hadTurn)
+}
+
+// isWorthRepeating reports whether another run could find more, and would end in time.
+func (s *schedule) isWorthRepeating(_ job, c check) bool {
+	return !c.once && s.elapsed+s.took[c.name] < s.duration
+}
+
+func (s *schedule) choose(wanted func(job, check) bool) (job, check, bool) {
+	used := func(j job) float64 { return float64(s.spent[j.name]) / float64(j.share) }
+	byUse := func(a, b job) int { return cmp.Compare(used(a), used(b)) }
+	byAge := func(a, b check) int { return s.history.last[a.name].Ended.Compare(s.history.last[b.name].Ended) }
+	for _, j := range slices.SortedStableFunc(slices.Values(s.jobs), byUse) {
+		checks := slices.DeleteFunc(slices.Clone(j.checks), func(c check) bool { return !wanted(j, c) })
+		if len(checks) > 0 {
+			return j, slices.MinFunc(checks, byAge), true
+		}
 	}
+	return job{}, check{}, false
+}
+
+// finished counts the time of a check, and stores its result.
+func (s *schedule) finished(r result) error {
+	s.elapsed += r.took
+	s.spent[r.job] += r.took
+	s.took[r.check.name] = r.took
 	return s.history.note(r)
 }
