@@ -4,7 +4,8 @@ GO          ?= go
 STATICCHECK ?= honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ERRCHECK    ?= github.com/kisielk/errcheck@v1.30.0
 GOVULNCHECK ?= golang.org/x/vuln/cmd/govulncheck@v1.11.0
-SOAK        ?= 20m
+SOAK        ?= 2h
+STRESS      ?= 5m
 FUZZTIME    ?= 5s
 CRASHES     ?= 10
 
@@ -22,28 +23,34 @@ export AWS_EC2_METADATA_DISABLED := true
 # Property tests make the same choices in every run, unless the soak gives them a new seed. test/kit does the same for the others.
 export RAPID_SEED ?= 1
 
-# These packages test whole processes, simulated clusters and the benchmarks. `make e2e` runs them, and `make test` all others.
-E2E := gregor/(bench|test/(e2e|features|failures|docs|interop|release|sim))(/.*)?
+include test/gate.mk
+
+# These packages test whole processes, simulated clusters and the benchmarks. `make e2e` runs them, `make source` those that test
+# the source code, and `make test` all others.
+E2E := gregor/(bench|test/(e2e|features|failures|docs|sim))(/.*)?
+OWN_TARGETS := gregor/test/(source|interop|release|failures/faults)(/.*)?
+E2E_PACKAGES = $(patsubst gregor/%,./%,$(shell $(GO) list ./... | grep -xE '$(E2E)' | grep -vxE '$(OWN_TARGETS)'))
 
 # These packages mostly wait for real timeouts, so `make test` starts them first.
 WAITING := ./internal/controller/journal/... ./internal/node ./internal/storage/replica ./internal/tiered/backup ./internal/zookeeper
 
-# `make race` tests every package except the following ones.
-# These only drive other processes, so the detector would see no code of a server. It would also keep e2e/memory from making its load.
-NORACE := test/(e2e/memory|failures/.*|interop|release/.*|protocol/(groups|datapath|admin))
-NORACE += test/features/(apply|console|security|balance|tiered|trash|monitoring)
-# These have one goroutine, and would take up to ten times as long. test/sim/nodes runs too many nodes, on one processor.
-NORACE += test/(sim|sim/nodes|docs|docs/page|source/style) internal/(auth/keystore|admin/balance/plan|zookeeper/tree)
-NORACE += internal/registry/(avro|protobuf|jsonschema|jsontree|formats|subjects)
+# The race detector can find something only in a package that has a goroutine, a lock or a channel, or in whole brokers that run
+# inside a test. The tests of the following packages have one goroutine, and would take up to ten times as long.
+NO_RACE = $(addprefix ./internal/,auth/keystore admin/balance/plan registry/protobuf registry/jsonschema registry/subjects)
 # This would take ten times as long too. test/features/registry runs its code in whole brokers, with the detector.
-NORACE += internal/registry/rest
-# This counts allocations, which the detector changes.
-NORACE += bench/growth
+NO_RACE += ./internal/registry/rest
+CONCURRENT = $(shell grep -rlE --include='*.go' '^\s*go [a-zA-Z]|\.Go\b|"sync(/atomic)?"|\bchan\b|^\s*"gregor"$$' ./internal ./cmd ./test/kit)
+RACE_REST = . ./test/features/registry $(filter-out $(RACE_CORE) $(NO_RACE),$(sort $(patsubst %/,%,$(dir $(CONCURRENT)))))
 
-# Four packages run at once also on two cores, because tests often wait. `make test` runs two more, for those in WAITING.
-AT_ONCE = 4
-test: AT_ONCE = 6
-GOTEST = -vet=off -p $(AT_ONCE) -count=1 -timeout 20m $(TESTFLAGS)
+# Tests often wait, so four packages and eight tests of each run at once, also on two cores. The program in front shows each package
+# as it ends, and fails if no test has run. Go reuses only the results of `make test`.
+PROGRESS = $(GO) run ./test/kit/progress $(GO) test -json -vet=off -p 4 -parallel 8 -timeout 30m
+GOTEST = $(PROGRESS) -count=1
+RACETEST = CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GOTEST) -race
+
+# $(call any,A B) is a pattern for the tests A and B.
+space := $(subst ,, )
+any = '^($(subst $(space),|,$(strip $(1))))$$'
 
 # GNU make 3.81, which macOS has, refuses this option.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
@@ -130,50 +137,72 @@ manifests: ## writes the Kubernetes manifests from the chart
 
 # Installs, runs, upgrades and removes each package of this architecture.
 # Needs Linux, root, mmdebstrap, iproute2, iptables, micromamba, rpm, helm, keytool and Python; in the soak also Maven and npm.
-packages: ARCHS = $(shell $(GO) env GOARCH)
-packages: DESKTOPS =
-packages: export PGO = off
+packages archive: ARCHS = $(shell $(GO) env GOARCH)
+packages archive: DESKTOPS =
+packages archive: export PGO = off
 packages: dist ## installs, runs, upgrades and removes each package
 	$(GO) -C packaging test ./...
-	GREGOR_PACKAGES=1 $(GO) test ./test/release/packages ./test/release/image ./test/release/chart -vet=off -count=1 -parallel 6 -v -timeout 30m $(TESTFLAGS)
+	GREGOR_PACKAGES=1 $(GOTEST) ./test/release/packages ./test/release/image ./test/release/chart -parallel 6 $(TESTFLAGS)
 
-# Part of the soak: the archive for arm64 under qemu, that for Windows under Wine, and what those for macOS contain. Needs Linux 6.7 on
+archive: export IMAGES =
+archive: dist ## the same for the archive alone, and renders the chart
+	GREGOR_PACKAGES=1 $(GOTEST) ./test/release/packages -run TestArchive $(TESTFLAGS)
+	GREGOR_PACKAGES=1 $(GOTEST) ./test/release/chart -skip TestInKubernetes $(TESTFLAGS)
+
+# The archive for arm64 under qemu, that for Windows under Wine, and what those for macOS contain. Needs Linux 6.7 on
 # amd64, root, mmdebstrap, iproute2, unzip and qemu-user-static. The first run installs Wine below ~/.cache/gregor.
 platforms: ARCHS = arm64
 platforms: PGO = off
 platforms: dist ## tests the archives for arm64, Windows and macOS
-	GREGOR_PLATFORMS=1 $(GO) test ./test/release/packages -vet=off -count=1 -run TestPlatform -v -timeout 40m $(TESTFLAGS)
+	GREGOR_PLATFORMS=1 $(GOTEST) ./test/release/packages -run TestPlatform -timeout 40m $(TESTFLAGS)
 
 ##@ Test
 
 # Tests that start a broker as a process start the one that was just built.
-test race e2e soak upgrade s3 crash interop-clients interop-answers web: export GREGOR_BINARY = build/gregor
+test race-slow stress soak crash s3 web backup-drill ecosystem healthy-cluster: export GREGOR_BINARY = build/gregor
+e2e-gate e2e-slow upgrade upgrade-gate interop-clients interop-answers interop-gate interop-slow: export GREGOR_BINARY = build/gregor
 
 test: build ## runs the unit, scenario and protocol tests; needs only Go
-	@$(GO) run ./test/kit/progress $(GO) test -json $(GOTEST) $(WAITING) $$($(GO) list ./... | grep -vxE '$(E2E)')
-
-# The simulation starts first, because it computes while the other tests wait.
-e2e: build ## runs the slow tests of whole processes, simulations and benchmarks, and the commands of the manual
-	@$(GO) run ./test/kit/progress $(GO) test -json $(GOTEST) ./test/sim/nodes $$($(GO) list ./... | grep -xE '$(E2E)')
-
-race: build ## runs the tests with the race detector; needs a C compiler
-	CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GO) test -race $(GOTEST) \
-		$$($(GO) list ./... | grep -vxE $(foreach packages,$(NORACE),-e 'gregor/$(packages)'))
+	@echo "Testing. The first run also compiles the tests, which takes a few minutes."
+	@$(PROGRESS) -p 6 $(WAITING) $$($(GO) list ./... | grep -vxE -e '$(E2E)' -e '$(OWN_TARGETS)') $(TESTFLAGS)
 
 unit: ## runs only the tests in internal/
-	$(GO) test $(GOTEST) ./internal/...
+	@$(GOTEST) ./internal/... $(TESTFLAGS)
 
-# The checks that are random, long or timed, for the time SOAK. ONLY is a regular expression for the names of the jobs.
-soak: build ## runs the random, long and timed checks for the time SOAK
-	$(GO) build -o build/soaker ./test/soak
-	build/soaker -for '$(SOAK)' -only '$(value ONLY)'
+e2e: e2e-gate e2e-slow ## runs the tests of whole processes, simulations and benchmarks, and the commands of the manual:
+
+e2e-gate: build ## those of the gate
+	@$(MAKE) --no-print-directory -j2 $(OUTPUT_SYNC) e2e-gate-packages e2e-gate-tests
+
+# One go test takes only one pattern for all its packages, so two run side by side.
+.PHONY: e2e-gate-packages e2e-gate-tests
+e2e-gate-packages:
+	@$(GOTEST) -p 2 $(GATE_PACKAGES) $(TESTFLAGS)
+
+e2e-gate-tests:
+	@$(GOTEST) -p 2 $(filter-out $(GATE_PACKAGES) ./bench%,$(E2E_PACKAGES)) -run $(call any,$(GATE_TESTS)) $(TESTFLAGS)
+
+e2e-slow: build ## all others
+	@$(GOTEST) $(filter-out $(GATE_PACKAGES),$(E2E_PACKAGES)) -skip $(call any,$(GATE_TESTS)) $(TESTFLAGS)
+
+race: ## runs the tests of the core with the race detector; needs a C compiler
+	@$(RACETEST) $(RACE_CORE) $(TESTFLAGS)
+
+race-compile: ## only compiles those tests
+	CGO_ENABLED=1 $(GO) list -race -test -export $(RACE_CORE) >/dev/null
+
+race-slow: build ## runs all other tests in which the race detector can find something
+	@$(RACETEST) $(RACE_REST) $(TESTFLAGS)
 
 # Upgrades from the released versions, which are built from git, and rollbacks and restores.
-upgrade: build ## upgrades from each release, rolls back and restores
-	GREGOR_UPGRADE=1 $(GO) test ./test/release/upgrade -vet=off -count=1 -parallel 8 -timeout 15m $(TESTFLAGS)
+upgrade: build ## opens the data of each release, and rolls from the latest one and back
+	@GREGOR_UPGRADE=1 $(GOTEST) ./test/release/upgrade $(TESTFLAGS)
+
+upgrade-gate: build ## the same for one node and one cluster of the latest release
+	@GREGOR_UPGRADE=1 $(GOTEST) ./test/release/upgrade -short -run $(call any,TestOneNode TestRollingUpgrade) $(TESTFLAGS)
 
 s3: build ## tests tiered storage against SeaweedFS
-	GREGOR_S3=1 $(GO) test ./internal/storage/objstore/s3 ./test/features/tiered -vet=off -count=1 -run OnS3 -timeout 15m $(TESTFLAGS)
+	@GREGOR_S3=1 $(GOTEST) ./internal/storage/objstore/s3 ./test/features/tiered -run OnS3 $(TESTFLAGS)
 
 # Apache Kafka's tools and clients, and kcat, against our broker, and ZooKeeper's clients and Apache Kafka's brokers against our
 # ZooKeeper server. GREGOR_TARGET=apache runs the same suite on Apache's own.
@@ -181,23 +210,61 @@ interop: build ## runs both comparisons with Apache Kafka:
 	$(GO) run ./test/kit/reference/kafka tool topics --version # downloads the jars once for both
 	@$(MAKE) --no-print-directory -j2 $(OUTPUT_SYNC) interop-clients interop-answers
 
+INTEROP = GREGOR_INTEROP=1 $(GOTEST) -parallel 4
 interop-clients: build ## its tools, clients and nodes together with gregor
-	GREGOR_INTEROP=1 $(GO) test ./test/interop -vet=off -count=1 -parallel 4 -v -timeout 30m $(TESTFLAGS)
+	@$(INTEROP) ./test/interop $(TESTFLAGS)
 
 # Tests that compare Apache Kafka only with its own recorded answers run with GREGOR_SOAK=1, and so do most of those on Apache's
 # ZooKeeper.
 interop-answers: build ## its answers to requests
-	GREGOR_INTEROP=1 $(GO) test ./test/protocol/groups -vet=off -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 -count=1 -timeout 10m $(TESTFLAGS)
-	GREGOR_INTEROP=1 $(GO) test ./test/protocol/datapath -vet=off -run 'TestRecordings|TestRandom' -count=1 -timeout 10m $(TESTFLAGS)
-	$(if $(GREGOR_SOAK),GREGOR_INTEROP=1 $(GO) test ./test/protocol/admin -vet=off -run Recordings -count=1 -timeout 10m $(TESTFLAGS))
-	GREGOR_ZOOKEEPER=apache $(GO) test ./test/e2e -vet=off -run 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))' -count=1 -timeout 10m $(TESTFLAGS)
+	@$(INTEROP) ./test/protocol/groups -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 $(TESTFLAGS)
+	@$(INTEROP) ./test/protocol/datapath -run 'TestRecordings|TestRandom' $(TESTFLAGS)
+	@$(if $(GREGOR_SOAK),$(INTEROP) ./test/protocol/admin -run Recordings $(TESTFLAGS))
+	@GREGOR_ZOOKEEPER=apache $(GOTEST) -parallel 2 ./test/e2e -run 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))' $(TESTFLAGS)
+
+interop-gate: build ## runs the part of interop-clients that is in the gate
+	@$(INTEROP) ./test/interop -run $(call any,$(GATE_INTEROP)) $(TESTFLAGS)
+
+interop-slow: build ## runs its other part
+	@$(INTEROP) ./test/interop -skip $(call any,$(GATE_INTEROP)) $(TESTFLAGS)
+
+backup-drill: build ## destroys a cluster with running applications, and restores it from S3
+	@GREGOR_SOAK=1 GREGOR_S3=1 $(INTEROP) ./test/interop -run TestBackupDrill $(TESTFLAGS)
 
 web: build ## tests the console in Chromium, and the metrics in Prometheus
-	GREGOR_BROWSER=1 $(GO) test ./test/features/console -vet=off -count=1 -timeout 10m $(TESTFLAGS)
-	GREGOR_PROMETHEUS=1 $(GO) test ./test/features/monitoring -run Prometheus -vet=off -count=1 -timeout 10m $(TESTFLAGS)
+	@GREGOR_BROWSER=1 $(GOTEST) -parallel 2 ./test/features/console $(TESTFLAGS)
+	@GREGOR_PROMETHEUS=1 $(GOTEST) ./test/features/monitoring -run Prometheus $(TESTFLAGS)
 
 fuzz: ## fuzzes each target for the time FUZZTIME
 	@test/fuzz $(FUZZTIME)
+
+##@ Check a change; .ci/run is the gate, and .ci/install installs what these need
+
+# A test fails in these checks if it lacks a program or a privilege.
+slow soak prerelease: export GREGOR_COMPLETE = 1
+
+# The tests that are new or changed since the commit SINCE, or those that ONLY names. `go run ./test/stress -h` explains both.
+COUNT ?= 100
+stress: build ## repeats new and changed tests under load, for at most the time STRESS
+	$(GO) run ./test/stress -since '$(SINCE)' -count $(COUNT) -for $(STRESS) -only '$(value ONLY)'
+
+slow: build ## runs what is too long for the gate, in at most 30 minutes
+	@test/steps 'vet-slow&' e2e-slow faults-slow interop-slow interop-answers upgrade '-j3 $(OUTPUT_SYNC) packages s3 web' sim-failed race-slow
+
+# ONLY is a regular expression for the names of jobs and checks.
+soak: build ## runs the random, long and timed checks for the time SOAK
+	$(GO) build -o build/soaker ./test/soak
+	build/soaker -for '$(SOAK)' -only '$(value ONLY)'
+
+prerelease: build ## runs these, and mutants, sim-mutants and platforms:
+	@test/steps mutants sim-mutants platforms ecosystem healthy-cluster
+
+ecosystem: build ## Flink, Spark, Debezium and Spring Kafka
+	@GREGOR_SOAK=1 $(GOTEST) ./test/interop/ecosystem -parallel 1 -timeout 2h $(TESTFLAGS)
+
+# This watches a cluster for longer than any alert about lag needs to fire.
+healthy-cluster: build ## 20 minutes of applications without an alert
+	@GREGOR_SOAK=1 $(GOTEST) ./test/features/monitoring -timeout 40m -run TestAHealthyCluster -healthy-for 20m $(TESTFLAGS)
 
 ##@ Faults and simulations
 
@@ -221,6 +288,12 @@ faults-zookeeper-transactions: ## with transactions, on ZooKeeper
 faults-secure: ## with TLS, logins and ACLs
 faults-groups: ## with consumer, share and streams groups
 
+faults-gate: ## runs the clusters that are in the gate
+	@$(MAKE) --no-print-directory -j6 $(OUTPUT_SYNC) $(GATE_FAULTS)
+
+faults-slow: ## runs the other clusters
+	@$(MAKE) --no-print-directory -j6 $(OUTPUT_SYNC) $(filter-out $(GATE_FAULTS),$(FAULTS))
+
 faults-quorum: play = -skip 'OnZooKeeper|UnderTransactions|WhenSecured|UnderGroups|AtADistance|WhenMixed' $(if $(ROUNDS),-rounds $(ROUNDS))
 faults-zookeeper: play = -run 'OnZooKeeper$$' $(if $(ZKROUNDS),-zookeeper-rounds $(ZKROUNDS))
 faults-transactions: play = -run FaultsUnderTransactions $(if $(TXNROUNDS),-transaction-rounds $(TXNROUNDS))
@@ -237,7 +310,7 @@ faults-distant: play = -run AtADistance $(if $(ROUNDS),-distant-rounds $(ROUNDS)
 faults-mixed: play = -run WhenMixed $(if $(ROUNDS),-distant-rounds $(ROUNDS))
 faults-mixed: export GREGOR_FAULTS_MIXED = 1
 $(FAULTS) faults-distant faults-mixed: build
-	GREGOR_FAULTS=1 GREGOR_BINARY=build/gregor $(GO) test ./test/failures/faults -vet=off -count=1 -v -timeout 60m $(play) $(TESTFLAGS)
+	@GREGOR_FAULTS=1 GREGOR_BINARY=build/gregor $(GOTEST) ./test/failures/faults -parallel 2 -timeout 60m $(play) $(TESTFLAGS)
 
 # Simulated clusters, SEEDS of them from SEED on: sim-replicas with faults of controllers and replicas, sim-nodes with whole nodes
 # and an operator's mistakes, sim-groups with whole nodes and groups of all types, sim-tiered with tiered storage, sim-last-copy with
@@ -251,32 +324,31 @@ PROCESSES ?= $(shell getconf _NPROCESSORS_ONLN)
 sim: sim-replicas sim-nodes sim-groups sim-tiered sim-last-copy sim-mirrors ## runs these six simulations, with SEEDS seeds from SEED on:
 
 sim-nodes: ## whole nodes, outages and an operator's mistakes
-	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestSeeds$$|TestSame' -timeout 120m -nodes.exact \
-		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
+sim-groups: ## groups of all types
+sim-tiered: ## tiered storage
+sim-last-copy: ## everything that can remove a record
+sim-mirrors: ## two clusters that mirror each other in turn
 
 # A world with groups takes ten times as long.
-sim-groups: SEEDS = 200
-sim-groups: ## groups of all types
-	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestGroups$$' -timeout 120m -nodes.exact \
-		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
-
-sim-tiered: SEEDS = 200
-sim-tiered: ## tiered storage
-	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestTiered$$' -timeout 120m -nodes.exact \
-		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
-
-sim-last-copy: SEEDS = 100
-sim-last-copy: ## everything that can remove a record
-	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestLastCopy$$' -timeout 120m -nodes.exact \
-		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
-
-sim-mirrors: SEEDS = 100
-sim-mirrors: ## two clusters that mirror each other in turn
-	$(GO) test ./test/sim/nodes -vet=off -count=1 -run 'TestMirrors$$' -timeout 120m -nodes.exact \
-		-nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
+sim-groups sim-tiered: SEEDS = 200
+sim-last-copy sim-mirrors: SEEDS = 100
+sim-nodes: worlds = TestSeeds
+sim-groups: worlds = TestGroups
+sim-tiered: worlds = TestTiered
+sim-last-copy: worlds = TestLastCopy
+sim-mirrors: worlds = TestMirrors
+EXACT = $(GO) test ./test/sim/nodes -vet=off -count=1 -timeout 120m -nodes.exact
+sim-nodes sim-groups sim-tiered sim-last-copy sim-mirrors:
+	$(EXACT) -run '$(worlds)$$' -nodes.seeds=$(SEEDS) -nodes.seed=$(SEED) -nodes.processes=$(PROCESSES) $(TESTFLAGS)
 
 sim-replicas: ## controllers and replicas
-	$(GO) test ./test/sim -count=1 -run 'TestSeeds|TestSame' -timeout 60m -sim.seeds=$(SEEDS) -sim.seed=$(SEED)
+	$(GO) test ./test/sim -vet=off -count=1 -run 'TestSeeds|TestSame' -timeout 60m -sim.seeds=$(SEEDS) -sim.seed=$(SEED)
+
+sim-failed: ## replays the seeds of whole nodes that have found a fault
+	$(EXACT) -run SeedsThatFailed $(TESTFLAGS)
+
+sim-same: ## checks that a seed of whole nodes gives the same history each time
+	$(EXACT) -run TestSame -nodes.seed=$(SEED) $(TESTFLAGS)
 
 sim-mutants: ## checks that the simulations find known mistakes
 	$(GO) test ./test/sim -count=1 -run TestMutants -timeout 60m -v -sim.mutants=$(MUTANTS)
@@ -288,18 +360,23 @@ mutants: ## checks that the tests find known mistakes
 
 ##@ Check the source
 
-lint: fmt vet staticcheck errcheck imports shell ## runs all checks of this group except vuln
+lint: fmt shell source types vet staticcheck errcheck ## runs all checks of this group except vet-slow and vuln
 
 fmt: ## checks the formatting
 	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "gofmt -w these files:"; echo "$$out"; exit 1; fi
 
-# For other systems vet needs only the types, so nothing is optimized.
-vet: ## runs go vet for Linux, macOS and Windows
+vet: ## runs go vet
 	$(GO) vet ./...
-	GOOS=darwin $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
-	GOOS=windows $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
 	$(GO) -C packaging vet ./...
 	$(GO) -C examples/go vet ./...
+
+# For other systems vet needs only the types, so nothing is optimized.
+vet-slow: ## runs go vet for macOS and Windows
+	GOOS=darwin $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
+	GOOS=windows $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
+
+types: ## checks the types for macOS and Windows
+	@$(GOTEST) ./test/source/types
 
 # `go run` would ask the network at each call. The path has the versions, because a linter cannot read packages of a newer Go.
 LINTERS := build/linters/$(firstword $(shell $(GO) env GOVERSION 2>/dev/null))-$(notdir $(STATICCHECK))-$(notdir $(ERRCHECK))
@@ -320,11 +397,11 @@ staticcheck: linters ## runs staticcheck
 errcheck: linters ## looks for ignored errors in the code that stores data
 	$(LINTERS)/errcheck -ignoretests ./internal/storage/... ./internal/controller/... ./internal/zookeeper/... ./internal/base/vfs
 
-imports: ## checks the order of imports, and the style
-	$(GO) test -count=1 ./test/source/imports ./test/source/style
+source: ## checks the order of imports, the style, and that the known mistakes fit the code
+	@$(GOTEST) $$($(GO) list ./test/source/... | grep -v /types)
 
 shell: ## runs shellcheck
-	@if command -v shellcheck >/dev/null; then echo shellcheck $(SCRIPTS); shellcheck $(SCRIPTS); else echo "shellcheck is not installed: scripts are not checked"; fi
+	shellcheck $(SCRIPTS)
 
 # Known vulnerabilities in the code that the programs reach. It needs the internet, so it is not part of the gate.
 vuln: ## looks for known vulnerabilities; needs the internet

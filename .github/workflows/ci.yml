@@ -7,6 +7,7 @@ on:
     branches: [main]
   schedule:
     - cron: "17 2 * * *"
+  workflow_dispatch: # also runs the checks before a release
 
 permissions:
   contents: read
@@ -22,10 +23,14 @@ jobs:
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # make stress compares with the target branch
       - uses: actions/setup-go@v6
         with:
           go-version: 1.27.x
       - run: make lint test
+      - if: github.event_name == 'pull_request'
+        run: make stress SINCE="origin/$GITHUB_BASE_REF"
 
   unit:
     if: github.event_name != 'schedule'
@@ -42,11 +47,11 @@ jobs:
           go-version: 1.27.x
       - run: make unit
 
-  # The fault and package tests make network namespaces, so they need root. The soak needs the programs that the gate installs.
+  # The fault and package tests make network namespaces, so they need root. The later steps need the programs that the gate installs.
   gate:
     if: github.event_name != 'pull_request'
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v5
         with:
@@ -64,5 +69,9 @@ jobs:
       - uses: actions/setup-python@v6 # takes the version from .python-version
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo env "PATH=$PATH" .ci/run
-      - if: github.event_name == 'schedule'
-        run: sudo env "PATH=$PATH" make -k soak vuln SOAK=2h
+      - if: ${{ !cancelled() }}
+        run: sudo env "PATH=$PATH" make slow
+      - if: ${{ !cancelled() && github.event_name == 'schedule' }}
+        run: sudo env "PATH=$PATH" make -k soak vuln
+      - if: ${{ !cancelled() && github.event_name == 'workflow_dispatch' }}
+        run: sudo env "PATH=$PATH" make prerelease
