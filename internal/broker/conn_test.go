@@ -232,7 +232,8 @@ func TestLongPollsDoNotSpin(t *testing.T) {
 	}
 	before, ok := cpuTime()
 	if !ok {
-		t.Skip("no CPU time on this system")
+		kit.SkipOnWindows(t, "Windows has no getrusage")
+		t.Fatal("getrusage has failed")
 	}
 	began := time.Now()
 	clients[0].Receive(poll, clients[0].Corr)

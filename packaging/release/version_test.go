@@ -69,12 +69,7 @@ func TestEachBuildSortsAboveThePreviousOne(t *testing.T) {
 			"dpkg": `dpkg --compare-versions "$OLD" lt "$NEW"`,
 			"rpm":  `test "$(rpm --eval "%{lua:print(rpm.vercmp('$OLD', '$NEW'))}")" = -1`,
 		} {
-			t.Run(program+" to "+v.linuxVersion(), func(t *testing.T) {
-				if _, err := exec.LookPath(program); err != nil {
-					t.Skip(err)
-				}
-				sh(t, isUpgrade)
-			})
+			t.Run(program+" to "+v.linuxVersion(), func(t *testing.T) { sh(t, isUpgrade) })
 		}
 		linux = v.linuxVersion()
 	}

@@ -11,8 +11,8 @@ import (
 )
 
 func TestEmbeddingPage(t *testing.T) {
-	if os.Getenv("GREGOR_MANUAL") == "" {
-		t.Skip("the page needs a git clone, and go mod tidy may download modules; set GREGOR_MANUAL=1, as the gate does")
+	if !kit.Complete() {
+		t.Skip("the page needs a git clone, and go mod tidy may download modules; set GREGOR_COMPLETE=1, as the gate does")
 	}
 	t.Parallel()
 	p := page.Open(t, "docs/applications/embedding.md", "git", "go")

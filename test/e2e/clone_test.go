@@ -14,7 +14,7 @@ import (
 // with LF, regardless of core.autocrlf.
 func TestCloneKeepsLineEnds(t *testing.T) {
 	if err := exec.Command("git", "-C", kit.Root(), "cat-file", "-e", "HEAD:bin/gregor").Run(); err != nil {
-		t.Skip("the test needs git and a clone:", err)
+		kit.Missing(t, "git and a clone: %v", err)
 	}
 	names := []string{
 		"bin/gregor", "bin/kafka-topics.sh", "bin/windows/gregor.bat",

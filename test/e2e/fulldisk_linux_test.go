@@ -24,7 +24,7 @@ func disk(t *testing.T, sizeBytes int) string {
 	}
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", sizeBytes)); err != nil {
 		if errors.Is(err, unix.EPERM) || errors.Is(err, unix.EACCES) {
-			t.Skip("a file system of its own can only be mounted by root:", err)
+			kit.Missing(t, "root, to mount a file system: %v", err)
 		}
 		t.Fatal(err)
 	}

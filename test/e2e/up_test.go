@@ -50,6 +50,7 @@ func TestUpCluster(t *testing.T) {
 	if kit.Apache() || runtime.GOOS == "windows" {
 		t.Skip("of our command, by a signal")
 	}
+	kit.Needs(t, "pgrep", "kill")
 	data := t.TempDir()
 	up := startUp(t, "--brokers", "3", "--data", data, "--port", "0")
 	seen := 0
@@ -83,7 +84,7 @@ func TestUpCluster(t *testing.T) {
 	file := filepath.Join(data, "broker-2.properties")
 	pid := regexp.MustCompile(`(?m)^(\d+)$`).FindString(run(t, "pgrep", "-f", "server-start "+file))
 	if pid == "" {
-		t.Skip("no pgrep here")
+		t.Fatalf("pgrep finds no process that was started with %s", file)
 	}
 	run(t, "kill", "-9", pid)
 	next(`Broker 2 ended \(signal: killed\)\. The other brokers keep running\. To restart it: \S*bin/kafka-server-start.sh ` +

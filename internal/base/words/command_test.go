@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"unicode"
+
+	"gregor/test/kit"
 )
 
 func TestShellsReadTheArgumentsOfACommand(t *testing.T) {
@@ -19,9 +21,8 @@ func TestShellsReadTheArgumentsOfACommand(t *testing.T) {
 	}
 	for _, shell := range []string{"sh", "bash", "zsh"} {
 		t.Run(shell, func(t *testing.T) {
-			if _, err := exec.LookPath(shell); err != nil {
-				t.Skip(err)
-			}
+			kit.SkipOnWindows(t, "commands are printed for cmd.exe")
+			kit.Needs(t, shell)
 			cmd := exec.Command(shell, "-c", `printf '%s\0' `+commandOn("linux", args))
 			cmd.Dir = t.TempDir()
 			out, err := cmd.Output()

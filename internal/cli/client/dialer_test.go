@@ -63,19 +63,16 @@ func TestDialerTriesEveryBootstrapAddress(t *testing.T) {
 	}
 }
 
-// Waiting cannot fix an unknown host name. The domain .invalid never resolves (RFC 6761), but only
-// a working resolver reports it as nonexistent.
+// Waiting cannot fix an unknown host name. A name with an empty label cannot exist, so the resolver
+// says so without a name service.
 func TestDialerGivesUpAtOnceWithoutAHost(t *testing.T) {
-	const host = "gregor.invalid"
-	if _, err := net.DefaultResolver.LookupHost(context.Background(), host); unknownHost(err) == nil {
-		t.Skipf("the name service does not say that %s does not exist: %v", host, err)
-	}
+	const host = "gregor..invalid"
 	var warnings bytes.Buffer
 	d := &dialer{warnings: &warnings, seeds: []string{host + ":9092"}} // no timeout
-	_, err := d.DialContext(context.Background(), "tcp", host+":9092")
+	_, err := d.DialContext(kit.Context(t), "tcp", host+":9092")
 	var unreachable *UnreachableError
 	if !errors.As(err, &unreachable) ||
-		err.Error() != `No address is known for host "gregor.invalid". Correct --bootstrap-server.` || warnings.Len() > 0 {
+		err.Error() != `No address is known for host "gregor..invalid". Correct --bootstrap-server.` || warnings.Len() > 0 {
 		t.Errorf("%v; warned: %q", err, warnings.String())
 	}
 }

@@ -18,7 +18,7 @@ func TestLocalConnectionIsNotPaced(t *testing.T) {
 	})
 	if err != nil {
 		_ = l.Close()
-		t.Skip("this process may not use BBR:", err)
+		kit.Missing(t, "the congestion control BBR (net.ipv4.tcp_allowed_congestion_control): %v", err)
 	}
 	ts := start(t, nil)
 	go func() { _ = ts.Serve("PACED", l) }()

@@ -2,10 +2,10 @@ package page
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
+
+	"gregor/test/kit"
 )
 
 // Page is a page of the manual whose commands a test runs in order. Its methods select a command by
@@ -17,11 +17,11 @@ type Page struct {
 }
 
 // Open prepares to test the commands on a documentation page, and installs gregor for them. The
-// name argument is the page's path in the repository. If a program in needs is missing, the test is
-// skipped. With GREGOR_MANUAL=1, which CI sets, the test fails instead.
+// name argument is the page's path in the repository. The page needs the given programs; see
+// [kit.Needs].
 func Open(t *testing.T, name string, needs ...string) *Page {
 	t.Helper()
-	need(t, needs...)
+	kit.Needs(t, needs...)
 	p := &Page{Site: NewSite(t), name: name, left: ToRun(t, name)}
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -32,18 +32,6 @@ func Open(t *testing.T, name string, needs ...string) *Page {
 		}
 	})
 	return p
-}
-
-func need(t *testing.T, programs ...string) {
-	t.Helper()
-	for _, program := range programs {
-		_, err := exec.LookPath(program)
-		if err != nil && os.Getenv("GREGOR_MANUAL") != "" {
-			t.Fatalf("the page needs %s: %v", program, err)
-		} else if err != nil {
-			t.Skipf("the page needs %s, which is not installed", program)
-		}
-	}
 }
 
 // Before runs the page's commands up to, but not including, the next command that contains the

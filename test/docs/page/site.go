@@ -35,7 +35,7 @@ func NewSite(t *testing.T) *Site {
 	if runtime.GOOS != "linux" {
 		t.Skip("the commands of the manual run only on Linux, where kafka-server-stop.sh can always tell installations apart")
 	}
-	need(t, "bash")
+	kit.Needs(t, "bash")
 	s := &Site{t: t, Dir: t.TempDir(), Timeout: kit.Patience, portOffset: claimPorts(t)}
 	s.Env = []string{
 		"PATH=" + s.Path("bin") + ":" + os.Getenv("PATH"),

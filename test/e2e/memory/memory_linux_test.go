@@ -29,7 +29,7 @@ func anonymous(t *testing.T, pid int) int64 {
 	_, rest, ok := strings.Cut(string(b), "RssAnon:")
 	fields := strings.Fields(rest)
 	if !ok || len(fields) < 2 {
-		t.Skip("the kernel does not tell RssAnon")
+		kit.Missing(t, "a kernel that reports RssAnon")
 	}
 	kB, err := strconv.ParseInt(fields[0], 10, 64)
 	if err != nil {

@@ -50,15 +50,12 @@ func TestMain(m *testing.M) {
 // wanted reports whether the fault tests are enabled.
 func wanted() bool { return os.Getenv("GREGOR_FAULTS") != "" || *rounds > 0 }
 
-// needNamespaces skips the test unless it was requested, as by `make faults`, and network
-// namespaces can be created.
+// needNamespaces skips the test unless it was requested, as by `make faults`. A test that was
+// requested runs in a network namespace, or TestMain has failed.
 func needNamespaces(t *testing.T) {
 	t.Helper()
-	switch {
-	case !wanted():
+	if !wanted() {
 		t.Skip("run make faults")
-	case os.Getenv(privateEnv) == "":
-		t.Skip("network namespaces cannot be made here: run make faults on Linux, as root, with unshare, nsenter and ip installed")
 	}
 }
 

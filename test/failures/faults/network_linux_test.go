@@ -22,14 +22,15 @@ import (
 const privateEnv = "GREGOR_FAULTS_PRIVATE"
 
 // enterNamespace re-executes this test binary in a new network namespace, so that no test traffic
-// can reach the outside. It returns the exit code. It returns false if this machine does not allow
-// namespaces, or if the process is already the re-executed one.
+// can reach the outside. It returns the exit code, which is 1 if this machine does not allow
+// namespaces. It returns false if the process is already the re-executed one.
 func enterNamespace() (code int, ok bool) {
 	if os.Getenv(privateEnv) != "" {
 		return 0, false
 	}
-	if exec.Command("unshare", "--net", "true").Run() != nil {
-		return 0, false
+	if out, err := exec.Command("unshare", "--net", "true").CombinedOutput(); err != nil {
+		fmt.Fprintf(os.Stderr, "cannot create a network namespace: %v\n%sRun make faults as root, with unshare, nsenter and ip.\n", err, out)
+		return 1, true
 	}
 	cmd := exec.Command("unshare", append([]string{"--net", "--"}, os.Args...)...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
