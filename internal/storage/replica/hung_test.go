@@ -195,10 +195,10 @@ func TestHangAtTheEndOfAMoveReachesTheController(t *testing.T) {
 		}))
 		p := d.partition("t", 0)
 		d.manager.o.SeveralDisks = true
-		wantErr(t, "the move", d.manager.MoveReplica("t", 0, d.dirID("/b")), nil)
-		// The move pauses if it reaches the switch while MoveReplica still holds futureMu. So a
-		// bubble without running goroutines does not yet mean that the switch has begun.
-		kit.Until(t, "the switch hangs", func() bool { return freezer.Blocks("-future") })
+		d.runMove(func() { wantErr(t, "the move", d.manager.MoveReplica("t", 0, d.dirID("/b")), nil) })
+		if !freezer.Blocks("-future") {
+			t.Fatal("the switch does not hang, want it to wait for the frozen disk")
+		}
 		_, err := OnDisk(p, func() (int, error) { return 0, freezer.Hook(vfs.OpWrite, "/b") })
 		wantErr(t, "a call that waits for the switch", err, ErrLeftBehind)
 		time.Sleep(3 * time.Second)

@@ -186,8 +186,7 @@ func reversedOnDirs(d *manyDirs) *mirroredTopic {
 // moveToB moves a replica to the log directory /b.
 func (d *manyDirs) moveToB(p *Partition) {
 	kit.MustGet(d.dirs.CreateFuture(p.topic, p.index, d.dirID("/b")))
-	d.manager.resumeMove(p)
-	time.Sleep(2 * idleMove) // simulated time
+	d.runMove(func() { d.manager.resumeMove(p) })
 	if d.pathOf(p) != "/b" {
 		d.t.Fatalf("the replica is in %s, want /b", d.pathOf(p))
 	}

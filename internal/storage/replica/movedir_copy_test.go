@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/log/producer"
@@ -29,11 +28,7 @@ func (d *manyDirs) copyOf(p *Partition) *log.Log {
 func (d *manyDirs) wantMoved(p *Partition) {
 	d.t.Helper()
 	want := logValues(d.t, p.Log())
-	d.manager.resumeMove(p)
-	// The move's first attempt to finish may meet the lock that resumeMove still holds. It then
-	// pauses for idleMove.
-	time.Sleep(2 * idleMove)
-	synctest.Wait()
+	d.runMove(func() { d.manager.resumeMove(p) })
 	if got := logValues(d.t, p.Log()); d.pathOf(p) != "/b" || !slices.Equal(got, want) {
 		d.t.Errorf("the replica is in %s with %v, want /b and %v", d.pathOf(p), got, want)
 	}

@@ -24,9 +24,42 @@ func letOthersRun() {
 	}
 }
 
-// finishMoves completes the running moves without advancing the fake clock, so that no periodic
-// task can hide a bug. Waiting is not enough: a move sleeps if it reaches the switch while the
-// request that has started it still holds futureMu.
+// runMove calls start, which starts or resumes a move, and returns when the move has ended or
+// hangs. No simulated time passes, so no periodic task can hide a bug.
+//
+// A move pauses for idleMove if it reaches the switch while start still holds futureMu, and
+// synctest.Wait would take that pause for the end. So the move may begin only after start.
+func (d *manyDirs) runMove(start func()) {
+	func() {
+		d.manager.moves.stepping.Lock()
+		defer d.manager.moves.stepping.Unlock()
+		start()
+	}()
+	synctest.Wait()
+}
+
+func TestRunMoveOutlastsASlowStart(t *testing.T) {
+	withDirs(t, func(d *manyDirs) {
+		d.topic("t", 1)
+		p := d.partition("t", 0)
+		d.fill(p, 0, 3)
+		d.copyOf(p)
+		d.runMove(func() {
+			p.futureMu.Lock()
+			defer p.futureMu.Unlock()
+			d.manager.moves.add(p)
+			for range 100 {
+				letOthersRun()
+			}
+		})
+		if got := d.pathOf(p); got != "/b" {
+			d.t.Errorf("the replica is in %s, want /b", got)
+		}
+	})
+}
+
+// finishMoves completes moves that have met another goroutine's hold on futureMu, and now pause. No
+// simulated time passes.
 func (d *manyDirs) finishMoves() {
 	const stepsOfTwoMoves = 6
 	for range stepsOfTwoMoves {
@@ -268,8 +301,7 @@ func TestSwitchFailsWhileALeaderEpochBegins(t *testing.T) {
 			}
 			d.short.Store(&hook)
 			d.copyOf(p)
-			d.manager.resumeMove(p)
-			d.finishMoves()
+			d.runMove(func() { d.manager.resumeMove(p) })
 			if _, err := p.Append(batch("x"), AcksLeader, NoEpoch, log.Coordinator); !errors.Is(err, ErrStorage) {
 				d.t.Errorf("an append gets the error %v, want %v", err, ErrStorage)
 			}
@@ -294,10 +326,7 @@ func TestBusyReplicaMovesToASlowDisk(t *testing.T) {
 			return nil
 		}
 		d.short.Store(&hook)
-		if err := d.manager.MoveReplica("t", 0, d.dirID("/b")); err != nil {
-			d.t.Fatal(err)
-		}
-		d.finishMoves()
+		d.runMove(func() { kit.Must(d.t, d.manager.MoveReplica("t", 0, d.dirID("/b"))) })
 		d.short.Store(nil)
 		if got := d.pathOf(p); got != "/b" || records == 3 || records == 100 {
 			d.t.Errorf("the replica is in %s with %d records, want /b while records arrive", got, records)
