@@ -16,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Client connects a franz-go client to a broker until the test ends.
+// Client connects a franz-go client to a broker until the test ends. When a request that changes
+// the metadata returns, all running brokers that the kit has started in that cluster have the
+// change.
 func Client(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	options = append([]kgo.Opt{
@@ -28,6 +30,7 @@ func Client(t testing.TB, addr string, options ...kgo.Opt) *kgo.Client {
 		// The leader of a new topic may not know it yet. By default a record fails after five
 		// tries, which here take about 150 ms.
 		kgo.UnknownTopicRetries(-1),
+		kgo.WithHooks(afterChanges{}),
 	}, options...)
 	// Use a dialer that makes franz-go retry refused connections, unless a custom dialer conflicts
 	// with the caller's options, as it does with DialTLSConfig.
@@ -140,4 +143,10 @@ func Whole(ctx context.Context, admin *kadm.Client, brokers int) error {
 		}
 	}
 	return nil
+}
+
+// AwaitWhole waits until [Whole] returns no error.
+func AwaitWhole(t testing.TB, admin *kadm.Client, brokers int) {
+	t.Helper()
+	Eventually(t, func() error { return Whole(Context(t), admin, brokers) })
 }

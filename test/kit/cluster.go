@@ -3,6 +3,7 @@ package kit
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -30,6 +31,17 @@ type ClusterOptions struct {
 type Cluster struct {
 	Nodes       []*Server // Nodes[0] is node 1
 	Controllers []string  // the addresses of the controllers' listeners; none on ZooKeeper
+}
+
+// patientSettings are timeouts that a busy machine does not reach, in place of defaults that it
+// may reach. A test of these timeouts sets its own.
+//
+// Sessions and elections keep their defaults. After a kill, the controller waits for a session
+// before it chooses among the remaining replicas, and a leader of the metadata log needs election
+// timeouts to notice that it has no majority.
+var patientSettings = []string{
+	fmt.Sprint("log.dir.hang.timeout.ms=", Patience.Milliseconds()),
+	fmt.Sprint("offsets.commit.timeout.ms=", Patience.Milliseconds()),
 }
 
 // StartCluster starts a cluster that stops with the test, and returns when every node serves. In a
@@ -82,6 +94,9 @@ func StartCluster(t testing.TB, o ClusterOptions) *Cluster {
 		if dirs != nil {
 			options[i].Extra = append(options[i].Extra, "log.dirs="+strings.Join(dirs, ","))
 		}
+		if !o.Apache && o.Binary == "" {
+			options[i].Extra = append(options[i].Extra, patientSettings...)
+		}
 		options[i].Extra = append(options[i].Extra, o.Extra...)
 		if o.Own != nil {
 			options[i].Extra = append(options[i].Extra, o.Own(int32(i+1))...)
@@ -108,7 +123,19 @@ func StartCluster(t testing.TB, o ClusterOptions) *Cluster {
 			t.Fatalf("node %d: %v", i+1, err)
 		}
 	}
+	awaitMetadata(c.Nodes[0].Port)
 	return c
+}
+
+// StartController starts node 9 as the only controller of a cluster. It also returns the settings
+// that make a node a broker of that cluster.
+func StartController(t testing.TB, settings ...string) (controller *Server, ofBrokers []string) {
+	t.Helper()
+	port := FreePort(t)
+	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
+	own := []string{"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port)}
+	controller = Start(t, Options{Ours: true, Port: port, Extra: slices.Concat(quorum, own, settings)})
+	return controller, slices.Concat(quorum, []string{"process.roles=broker"})
 }
 
 // onZooKeeper returns the options for a node of a cluster that runs on ZooKeeper.

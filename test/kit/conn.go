@@ -37,6 +37,10 @@ func Dial(t testing.TB, addr string) *Conn {
 // Over wraps an existing connection, such as a TLS connection, and closes it when the test ends.
 func Over(t testing.TB, conn net.Conn) *Conn {
 	t.Cleanup(func() { conn.Close() })
+	return newConn(t, conn)
+}
+
+func newConn(t testing.TB, conn net.Conn) *Conn {
 	return &Conn{T: t, Net: conn, In: wire.NewFrameReader(conn, new(wire.Pool), nil), ClientID: "test"}
 }
 

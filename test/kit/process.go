@@ -99,6 +99,15 @@ func TryStartProcess(cmd *exec.Cmd) (*Process, error) {
 // Done is closed when the process has ended.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
+func (p *Process) hasEnded() bool {
+	select {
+	case <-p.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // Wait waits until the process has ended, and returns its exit code: -1 if a signal has ended it.
 func (p *Process) Wait(t testing.TB) int {
 	t.Helper()

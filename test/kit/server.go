@@ -68,6 +68,7 @@ func Start(t testing.TB, o Options) *Server {
 		}
 		s.Kill()
 	})
+	awaitMetadata(s.Port)
 	return s
 }
 
@@ -126,6 +127,7 @@ func (s *Server) startOurs(t testing.TB) error {
 		s.Kill()
 		return fmt.Errorf("%w\n%s", err, s.Log())
 	}
+	s.join(lines)
 	return nil
 }
 
@@ -195,6 +197,7 @@ func (s *Server) RestartAs(t testing.TB, binary string) error {
 	s.apache, s.process = again.apache, again.process
 	log := again.Log
 	s.Log = func() string { return before + log() }
+	awaitMetadata(s.Port)
 	return nil
 }
 
