@@ -2,10 +2,25 @@ package kit
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
+
+// NewRecord returns a record for a word. The word is KEY=VALUE, KEY= for a tombstone, or both key
+// and value.
+func NewRecord(topic, word string) *kgo.Record {
+	key, value, isPair := strings.Cut(word, "=")
+	r := &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte(key)}
+	if isPair {
+		r.Value = []byte(value)
+	}
+	if isPair && value == "" {
+		r.Value = nil
+	}
+	return r
+}
 
 // ShowRecord writes a record as one line of text, to compare and to print.
 func ShowRecord(r *kgo.Record) string {

@@ -30,13 +30,8 @@ func start(t *testing.T, settings ...string) cluster {
 // standard output.
 func (c cluster) run(line, input string, code int, want ...string) string {
 	c.t.Helper()
-	args := append(strings.Fields(line), c.options...)
-	r := kit.Tool(kit.Context(c.t), c.t, input, args[0], args[1:]...)
-	for _, text := range append(want, "") {
-		if r.Code != code || !strings.Contains(r.Stdout+r.Stderr, text) {
-			c.t.Fatalf("gregor %s ends with %d, want %d and %q:\n%s%s", line, r.Code, code, text, r.Stdout, r.Stderr)
-		}
-	}
+	r, err := kit.TryTool(c.t, input, append(strings.Fields(line), c.options...), code, want...)
+	kit.Must(c.t, err)
 	return r.Stdout
 }
 

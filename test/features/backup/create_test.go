@@ -22,8 +22,8 @@ import (
 func TestASecondBackupCopiesOnlyTheNewRecords(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run("topics --create --topic orders --config segment.bytes=3000000")
-	client := source.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+	source.Run("topics --create --topic orders --config segment.bytes=3000000")
+	client := source.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	add := func(megabytes int) {
 		for range 2 * megabytes {
 			kit.Produce(t, client, &kgo.Record{Topic: "orders", Value: []byte(rand.Text() + strings.Repeat(".", 500_000))})
@@ -35,8 +35,8 @@ func TestASecondBackupCopiesOnlyTheNewRecords(t *testing.T) {
 	if g := source.backUp(s); g.WrittenBytes < 1_000_000 || g.WrittenBytes > 1_001_000 {
 		t.Errorf("the backup of 1,000,000 new bytes has written %d", g.WrittenBytes)
 	}
-	kit.Must(t, source.brokers[0].Stop())
-	source.brokers[0].Restart(t)
+	kit.Must(t, source.Brokers[0].Stop())
+	source.Brokers[0].Restart(t)
 	if g := source.backUp(s); g.WrittenBytes != 0 {
 		t.Errorf("a backup after a restart has written %d bytes, want none", g.WrittenBytes)
 	}
@@ -47,17 +47,17 @@ func TestASecondBackupCopiesOnlyTheNewRecords(t *testing.T) {
 func TestALogThatWasRewrittenIsCopiedAnew(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	broker, older := source.brokers[0], t.TempDir()
+	broker, older := source.Brokers[0], t.TempDir()
 	topics := map[string]string{"orders": "delete", "same-end": "delete", "state": "compact"}
 	for topic, policy := range topics {
-		source.run("topics --create --topic " + topic + " --config cleanup.policy=" + policy)
-		source.produce(topic, "a")
+		source.Run("topics --create --topic " + topic + " --config cleanup.policy=" + policy)
+		source.Produce(topic, "a")
 	}
 	kit.Must(t, broker.Stop())
 	kit.Must(t, os.CopyFS(older, os.DirFS(broker.Dir)))
 	broker.Restart(t)
 	for topic := range topics {
-		source.produce(topic, "b")
+		source.Produce(topic, "b")
 	}
 	first := source.backUp(s)
 
@@ -66,9 +66,9 @@ func TestALogThatWasRewrittenIsCopiedAnew(t *testing.T) {
 	kit.Must(t, os.RemoveAll(broker.Dir))
 	kit.Must(t, os.CopyFS(broker.Dir, os.DirFS(older)))
 	broker.Restart(t)
-	source.produce("orders", "x y")
-	source.produce("state", "x y")
-	source.produce("same-end", "x")
+	source.Produce("orders", "x y")
+	source.Produce("state", "x y")
+	source.Produce("same-end", "x")
 	source.backUp(s)
 	target.restore(s, "")
 	for topic := range topics {
@@ -81,21 +81,21 @@ func TestALogThatWasRewrittenIsCopiedAnew(t *testing.T) {
 func TestALogWhoseEpochHasGoneBackIsCopiedAnew(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	broker, older := source.brokers[0], t.TempDir()
-	source.run("topics --create --topic orders")
-	source.produce("orders", "a")
+	broker, older := source.Brokers[0], t.TempDir()
+	source.Run("topics --create --topic orders")
+	source.Produce("orders", "a")
 	kit.Must(t, broker.Stop())
 	kit.Must(t, os.CopyFS(older, os.DirFS(broker.Dir)))
 	for _, word := range []string{"b", "c", "d"} {
 		broker.Restart(t)
-		source.produce("orders", word)
+		source.Produce("orders", word)
 		source.backUp(s)
 		kit.Must(t, broker.Stop())
 	}
 	kit.Must(t, os.RemoveAll(broker.Dir))
 	kit.Must(t, os.CopyFS(broker.Dir, os.DirFS(older)))
 	broker.Restart(t)
-	source.produce("orders", "w x y z")
+	source.Produce("orders", "w x y z")
 	source.backUp(s)
 	target.restore(s, "")
 	target.wantRecords("orders", "0:a 1:w 2:x 3:y 4:z")
@@ -114,13 +114,13 @@ func before(client admin.Client, happen func(kmsg.Request)) admin.Client {
 func TestATopicThatIsCreatedAgainDuringTheCutIsSavedWhole(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	c.run("topics --create --topic orders")
-	c.produce("orders", "a b")
-	c.deleteBelow("orders", 2)
+	c.Run("topics --create --topic orders")
+	c.Produce("orders", "a b")
+	c.DeleteBelow("orders", 2)
 	createAgain := sync.OnceFunc(func() {
-		c.run("topics --delete --topic orders")
-		c.run("topics --create --topic orders")
-		c.produce("orders", "x y z")
+		c.Run("topics --delete --topic orders")
+		c.Run("topics --create --topic orders")
+		c.Produce("orders", "x y z")
 	})
 	o := c.options(s.archive())
 	o.Client = before(o.Client, func(req kmsg.Request) {
@@ -137,8 +137,8 @@ const compacted = "topics --create --topic state --config cleanup.policy=compact
 
 // awaitCompaction writes the key z until no record has the given key and value.
 func (c *cluster) awaitCompaction(key string, value *string) {
-	kit.Until(c.t, "compaction has removed the record", func() bool {
-		c.produce("state", "z")
+	kit.Until(c.T, "compaction has removed the record", func() bool {
+		c.Produce("state", "z")
 		for _, r := range c.records("state") {
 			if r.Key == key && (value == nil || r.Value != nil && *r.Value == *value) {
 				return false
@@ -164,10 +164,10 @@ func (c *cluster) lastValues() string {
 func TestAKeyStaysDeletedIfItsTombstoneIsGoneBeforeTheNextBackup(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run(compacted + " --config delete.retention.ms=1")
-	source.produce("state", "a=1 b=1")
+	source.Run(compacted + " --config delete.retention.ms=1")
+	source.Produce("state", "a=1 b=1")
 	source.backUp(s)
-	source.produce("state", "a=")
+	source.Produce("state", "a=")
 	source.awaitCompaction("a", nil)
 	source.backUp(s)
 	target.restore(s, "")
@@ -179,10 +179,10 @@ func TestAKeyStaysDeletedIfItsTombstoneIsGoneBeforeTheNextBackup(t *testing.T) {
 func TestCompactionBetweenBackupsCostsNoSecondCopy(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run(compacted)
-	source.produce("state", "b=1 a=1")
+	source.Run(compacted)
+	source.Produce("state", "b=1 a=1")
 	source.backUp(s)
-	source.produce("state", "a=2 a=3")
+	source.Produce("state", "a=2 a=3")
 	source.awaitCompaction("a", new("2"))
 	source.backUp(s)
 	if again := s.objects(".0.1/"); len(again) > 0 {
@@ -197,34 +197,34 @@ func TestCompactionBetweenBackupsCostsNoSecondCopy(t *testing.T) {
 func TestABackupWithAnotherSelectionDoesNotHideALostObject(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	c.run(compacted)
-	c.produce("state", "a=1")
+	c.Run(compacted)
+	c.Produce("state", "a=1")
 	first := c.backUp(s)
-	c.produce("state", "a=2")
+	c.Produce("state", "a=2")
 	c.awaitCompaction("a", new("1"))
 	kit.Must(t, os.Remove(s.objects("/state/")[0]))
 	c.backUp(s, "--topics state")
-	c.fails("backup restore --execute --topics state --as old --at "+first.At+s.from, "is missing")
+	c.Fails("backup restore --execute --topics state --as old --at "+first.At+s.from, "is missing")
 }
 
 func TestATopicIsLeftOutWhileItIsRestoredFromTieredStorage(t *testing.T) {
 	t.Parallel()
 	c := start(t, "remote.log.storage.system.enable=true", "remote.log.storage.url="+kit.FileURL(t.TempDir()))
-	c.run("topics --create --topic orders")
+	c.Run("topics --create --topic orders")
 	restore := metadata.Restore{TopicID: metadata.UUID{1, 2, 3}, LeaderEpoch: 1}
 	settings := map[string]*string{"remote.storage.enable": new("true"), metadata.RestoreKey: new(restore.String())}
-	kit.MustGet(c.admin().CreateTopic(kit.Context(t), 1, 1, settings, "events"))
-	c.await("topics --list", "events")
-	c.run("backup create"+newStore(t).to, "It has 1 topic", "topic events, whose restore has not ended")
+	kit.MustGet(c.Admin().CreateTopic(kit.Context(t), 1, 1, settings, "events"))
+	c.Await("topics --list", "events")
+	c.Run("backup create"+newStore(t).to, "It has 1 topic", "topic events, whose restore has not ended")
 }
 
 func TestAKeyIsNotLostIfCompactionOvertakesTheCopy(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run(compacted)
-	source.produce("state", "a=1 b=1")
+	source.Run(compacted)
+	source.Produce("state", "a=1 b=1")
 	kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() {
-		source.produce("state", "a=2")
+		source.Produce("state", "a=2")
 		source.awaitCompaction("a", new("1"))
 	})))
 	target.restore(s, "")
@@ -237,17 +237,17 @@ func TestDeletionsDuringABackupDoNotFailIt(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
 	for _, topic := range []string{"orders", "gone"} {
-		source.run("topics --create --topic " + topic)
-		source.produce(topic, "a b c")
+		source.Run("topics --create --topic " + topic)
+		source.Produce(topic, "a b c")
 	}
 	source.commit("billing", "orders", 2)
-	g := kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() { source.deleteBelow("orders", 2) })))
+	g := kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() { source.DeleteBelow("orders", 2) })))
 	if !strings.Contains(fmt.Sprint(g.Missing), "deleted the oldest records of partition orders-0") {
 		t.Errorf("the generation lacks %q, want the deleted records", g.Missing)
 	}
-	source.produce("gone", "d")
+	source.Produce("gone", "d")
 	kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()),
-		func() { source.run("topics --delete --topic gone") })))
+		func() { source.Run("topics --delete --topic gone") })))
 	target.restore(s, "", "Restored 1 topic.")
 	target.wantRecords("orders", "2:c")
 }
@@ -257,14 +257,14 @@ func TestRecordsThatStreamsHadProcessedAreNotMissed(t *testing.T) {
 	c, s := start(t), newStore(t)
 	topics := []string{"app-read-repartition", "app-unread-repartition"}
 	for _, topic := range topics {
-		c.run("topics --create --topic " + topic)
-		c.produce(topic, "a b c")
+		c.Run("topics --create --topic " + topic)
+		c.Produce(topic, "a b c")
 	}
 	c.commit("app", topics[0], 2)
 	c.commit("onlooker", topics[1], 2)
 	g := kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(c.options(s.archive()), func() {
 		for _, topic := range topics {
-			c.deleteBelow(topic, 2)
+			c.DeleteBelow(topic, 2)
 		}
 	})))
 	if len(g.Missing) != 1 || !strings.Contains(g.Missing[0], "of partition app-unread-repartition-0 before") {
@@ -276,15 +276,15 @@ func TestRecordsThatStreamsHadProcessedAreNotMissed(t *testing.T) {
 func TestAPurgeDuringTheCopyLosesNoOutput(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run("topics --create --topic in")
-	source.run("topics --create --topic out")
-	source.produce("in", "a b c")
-	source.produce("out", "a")
+	source.Run("topics --create --topic in")
+	source.Run("topics --create --topic out")
+	source.Produce("in", "a b c")
+	source.Produce("out", "a")
 	source.commit("app", "in", 1)
 	kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(source.options(s.archive()), func() {
-		source.produce("out", "b c")
+		source.Produce("out", "b c")
 		source.commit("app", "in", 3)
-		source.deleteBelow("in", 3)
+		source.DeleteBelow("in", 3)
 	})))
 	target.restore(s, "")
 	target.wantRecords("out", "0:a 1:b 2:c")
@@ -296,14 +296,14 @@ func TestAPurgeDuringTheCopyLosesNoOutput(t *testing.T) {
 func TestNoGenerationIsWrittenIfThePiecesGoElsewhere(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	c.run("topics --create --topic orders")
-	c.produce("orders", "a")
+	c.Run("topics --create --topic orders")
+	c.Produce("orders", "a")
 	o := c.options(s.archive())
 	o.Copy = c.options(newStore(t).archive()).Copy
 	if _, err := create.Run(kit.Context(t), o); err == nil || !strings.Contains(err.Error(), "must use the same store") {
 		t.Errorf("got %v, want an error about the store", err)
 	}
-	c.fails("backup create --topics orders,other"+s.to, "no topic matches")
+	c.Fails("backup create --topics orders,other"+s.to, "no topic matches")
 	s.run(1, "list", "no complete backup")
 }
 
@@ -325,7 +325,7 @@ func TestSlipsOnTheCommandLineAreRefused(t *testing.T) {
 		"verify" + s.from:                                        "no complete backup",
 		"list --from " + kit.FileURL(s.dir) + "/is-not-mounted/": "is-not-mounted",
 	} {
-		_, err := tool(t, 1, "backup "+line, want)
+		_, err := kit.TryTool(t, "", strings.Fields("backup "+line), 1, want)
 		if err != nil {
 			t.Error(err)
 		}

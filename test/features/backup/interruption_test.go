@@ -90,8 +90,8 @@ func wantIntact(t *testing.T, s *store) {
 func TestKillingABackupOrAPruneAfterAnyRequestLosesNothing(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	c.run("topics --create --topic orders --partitions 3")
-	client := c.client()
+	c.Run("topics --create --topic orders --partitions 3")
+	client := c.Client()
 	add := func() {
 		for partition := range int32(3) {
 			kit.Produce(t, client, &kgo.Record{Topic: "orders", Partition: partition, Value: []byte("a")})
@@ -114,7 +114,7 @@ func TestKillingABackupOrAPruneAfterAnyRequestLosesNothing(t *testing.T) {
 	c.restore(s, "--topics orders --as copy")
 	c.wantRecords("copy", c.text("orders"))
 
-	c.deleteBelow("orders", int64(len(c.records("orders"))/3))
+	c.DeleteBelow("orders", int64(len(c.records("orders"))/3))
 	c.backUp(s)
 	prune := func(ctx context.Context, _ *killer, a *archive.Archive) error {
 		_, err := upkeep.Prune(ctx, a, upkeep.PruneOptions{Before: time.Now(), Execute: true})
@@ -132,18 +132,18 @@ func TestKillingABackupOrAPruneAfterAnyRequestLosesNothing(t *testing.T) {
 func TestARestoreThatIsKilledAfterAnyRequestGoesOn(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run("topics --create --topic orders --config deletion.protection=true")
+	source.Run("topics --create --topic orders --config deletion.protection=true")
 	for _, word := range []string{"a", "b"} {
-		source.produce("orders", word)
+		source.Produce("orders", word)
 		source.backUp(s)
 	}
-	open := source.client(kgo.TransactionalID("app"))
+	open := source.Client(kgo.TransactionalID("app"))
 	kit.Must(t, open.BeginTransaction())
-	kit.Produce(t, open, newRecord("orders", "open"))
+	kit.Produce(t, open, kit.NewRecord("orders", "open"))
 	source.commit("billing", "orders", 1)
 	source.backUp(s)
-	cluster := admin.Client(connect.Through(target.client()))
-	admin := target.admin()
+	cluster := admin.Client(connect.Through(target.Client()))
+	admin := target.Admin()
 	for requests, hasEnded := 1, false; !hasEnded; requests++ {
 		hasEnded = killAfter(t, s, requests, func(ctx context.Context, k *killer, a *archive.Archive) error {
 			// Only the requests that follow the plan can change something.
@@ -156,12 +156,12 @@ func TestARestoreThatIsKilledAfterAnyRequestGoesOn(t *testing.T) {
 			return plan.Execute(ctx, new(atomic.Int64))
 		})
 		target.restore(s, "")
-		target.produce("orders", "new")
+		target.Produce("orders", "new")
 		target.wantRecords("orders", "0:a 1:b 4:new")
 		if at := target.position("billing", "orders"); at != 1 {
 			t.Fatalf("after a kill at request %d the group is at %d, want 1", requests, at)
 		}
-		target.run("configs --alter --topic orders --delete-config deletion.protection")
+		target.Run("configs --alter --topic orders --delete-config deletion.protection")
 		kit.MustGet(admin.DeleteTopic(kit.Context(t), "orders"))
 		kit.Eventually(t, func() error {
 			if at := target.position("billing", "orders"); at >= 0 {
@@ -175,12 +175,12 @@ func TestARestoreThatIsKilledAfterAnyRequestGoesOn(t *testing.T) {
 func TestAPartitionThatLosesItsRecordsBeforeTheEndOfTheRestoreIsFilledAgain(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run("topics --create --topic orders")
-	source.produce("orders", "a b")
+	source.Run("topics --create --topic orders")
+	source.Produce("orders", "a b")
 	source.backUp(s)
 	// A leader acknowledges the records and their flush, and is then replaced by one that lacks
 	// them.
-	calls, original := 0, connect.Through(target.client())
+	calls, original := 0, connect.Through(target.Client())
 	cluster := func(broker int32) kmsg.Requestor {
 		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 			var q backupwire.Question

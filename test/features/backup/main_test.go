@@ -25,7 +25,6 @@ import (
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func TestMain(m *testing.M) { kit.Main(m) }
@@ -36,14 +35,8 @@ var quick = []string{
 	"log.cleaner.backoff.ms=20", "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=50",
 }
 
-// cluster is a source or a target. Tools and clients go to its first broker.
-type cluster struct {
-	t       *testing.T
-	brokers []*kit.Server
-	addr    string
-	// login has the options of the tools for the user that they act as.
-	login []string
-}
+// cluster is a source or a target.
+type cluster struct{ kit.Fixture }
 
 // start starts a cluster of one node.
 func start(t *testing.T, settings ...string) *cluster {
@@ -55,102 +48,24 @@ func startThree(t *testing.T, settings ...string) *cluster {
 }
 
 func of(t *testing.T, brokers ...*kit.Server) *cluster {
-	c := &cluster{t: t, brokers: brokers, addr: brokers[0].Addr}
-	admin := c.admin()
-	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), admin, len(brokers)) })
-	return c
-}
-
-func (c *cluster) client(options ...kgo.Opt) *kgo.Client {
-	return kit.Client(c.t, c.addr, append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
-}
-
-func (c *cluster) admin() *kadm.Client { return kadm.NewClient(c.client()) }
-
-// tool runs a command line. It returns the standard output, and an error unless the tool ends with
-// the code and prints each text of want.
-func tool(t *testing.T, code int, line string, want ...string) (string, error) {
-	args := strings.Fields(line)
-	result := kit.Tool(kit.Context(t), t, "", args[0], args[1:]...)
-	output := result.Stdout + result.Stderr
-	if result.Code != code || slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(output, text) }) {
-		return "", fmt.Errorf("gregor %s ends with %d, want %d and %q:\n%s", line, result.Code, code, want, output)
-	}
-	return result.Stdout, nil
-}
-
-func (c *cluster) try(code int, line string, want ...string) (string, error) {
-	return tool(c.t, code, line+" --bootstrap-server "+c.addr+" "+strings.Join(c.login, " "), want...)
-}
-
-func (c *cluster) run(line string, want ...string) string {
-	c.t.Helper()
-	output, err := c.try(0, line, want...)
-	kit.Must(c.t, err)
-	return output
-}
-
-func (c *cluster) fails(line string, want ...string) {
-	c.t.Helper()
-	_, err := c.try(1, line, want...)
-	kit.Must(c.t, err)
-}
-
-// await repeats a tool until it succeeds and prints each text of want.
-func (c *cluster) await(line string, want ...string) {
-	c.t.Helper()
-	kit.Eventually(c.t, func() error {
-		_, err := c.try(0, line, want...)
-		return err
-	})
-}
-
-// produce writes each word to partition 0, in a batch of its own. A word is KEY=VALUE, KEY= for a
-// tombstone, or both key and value.
-func (c *cluster) produce(topic, words string) {
-	c.t.Helper()
-	client := c.client()
-	defer client.Close()
-	for word := range strings.FieldsSeq(words) {
-		kit.Produce(c.t, client, newRecord(topic, word))
-	}
-}
-
-func newRecord(topic, word string) *kgo.Record {
-	key, value, isPair := strings.Cut(word, "=")
-	r := &kgo.Record{Topic: topic, Key: []byte(key), Value: []byte(key)}
-	if isPair {
-		r.Value = []byte(value)
-	}
-	if isPair && value == "" {
-		r.Value = nil
-	}
-	return r
+	return &cluster{kit.NewFixture(t, brokers...)}
 }
 
 // commit sets the offset of a group in partition 0.
 func (c *cluster) commit(group, topic string, offset int64) {
-	c.t.Helper()
+	c.T.Helper()
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: topic, At: offset, LeaderEpoch: -1, Metadata: "a note"})
-	kit.Eventually(c.t, func() error { return c.admin().CommitAllOffsets(kit.Context(c.t), group, offsets) })
+	kit.Eventually(c.T, func() error { return c.Admin().CommitAllOffsets(kit.Context(c.T), group, offsets) })
 }
 
 // position returns the offset of a group in partition 0, or -1.
 func (c *cluster) position(group, topic string) int64 {
-	offsets, _ := c.admin().FetchOffsets(kit.Context(c.t), group)
+	offsets, _ := c.Admin().FetchOffsets(kit.Context(c.T), group)
 	if found, exists := offsets.Lookup(topic, 0); exists {
 		return found.At
 	}
 	return -1
-}
-
-// deleteBelow deletes the records of partition 0 below an offset.
-func (c *cluster) deleteBelow(topic string, offset int64) {
-	c.t.Helper()
-	var start kadm.Offsets
-	start.Add(kadm.Offset{Topic: topic, At: offset})
-	kit.Must(c.t, kit.MustGet(c.admin().DeleteRecords(kit.Context(c.t), start)).Error())
 }
 
 // stored is a record as a read_committed consumer sees it.
@@ -163,10 +78,10 @@ type stored struct {
 }
 
 func (c *cluster) records(topic string) (records []stored) {
-	c.t.Helper()
-	for line := range strings.Lines(c.run("consume " + topic + " --output json --key-as text --value-as text")) {
+	c.T.Helper()
+	for line := range strings.Lines(c.Stdout("consume " + topic + " --output json --key-as text --value-as text")) {
 		var r stored
-		kit.Must(c.t, json.Unmarshal([]byte(line), &r))
+		kit.Must(c.T, json.Unmarshal([]byte(line), &r))
 		records = append(records, r)
 	}
 	slices.SortStableFunc(records, func(a, b stored) int { return int(a.Partition - b.Partition) })
@@ -175,7 +90,7 @@ func (c *cluster) records(topic string) (records []stored) {
 
 // text returns the records of a topic as "OFFSET:VALUE ...".
 func (c *cluster) text(topic string) string {
-	c.t.Helper()
+	c.T.Helper()
 	var words []string
 	for _, r := range c.records(topic) {
 		value := "null"
@@ -188,9 +103,9 @@ func (c *cluster) text(topic string) string {
 }
 
 func (c *cluster) wantRecords(topic, want string) {
-	c.t.Helper()
+	c.T.Helper()
 	if got := c.text(topic); got != want {
-		c.t.Fatalf("topic %s has %.500q, want %.500q", topic, got, want)
+		c.T.Fatalf("topic %s has %.500q, want %.500q", topic, got, want)
 	}
 }
 
@@ -210,9 +125,9 @@ func newStore(t *testing.T) *store {
 // run runs a subcommand that needs no cluster.
 func (s *store) run(code int, line string, want ...string) string {
 	s.t.Helper()
-	output, err := tool(s.t, code, "backup "+line+s.from, want...)
+	result, err := kit.TryTool(s.t, "", strings.Fields("backup "+line+s.from), code, want...)
 	kit.Must(s.t, err)
-	return output
+	return result.Stdout
 }
 
 // generation has the fields of --output json that programs can rely on.
@@ -224,14 +139,14 @@ type generation struct {
 }
 
 func (c *cluster) backUp(s *store, options ...string) (g generation) {
-	c.t.Helper()
-	kit.Must(c.t, json.Unmarshal([]byte(c.run("backup create --output json"+s.to+" "+strings.Join(options, " "))), &g))
+	c.T.Helper()
+	kit.Must(c.T, json.Unmarshal([]byte(c.Stdout("backup create --output json"+s.to+" "+strings.Join(options, " "))), &g))
 	return g
 }
 
 func (c *cluster) restore(s *store, options string, want ...string) {
-	c.t.Helper()
-	c.run("backup restore --execute"+s.from+" "+options, want...)
+	c.T.Helper()
+	c.Run("backup restore --execute"+s.from+" "+options, want...)
 }
 
 // objects returns the sorted paths of the objects that have a text in theirs.
@@ -251,7 +166,7 @@ func (s *store) archive() *archive.Archive {
 
 // options returns what makes a backup in the test's own process.
 func (c *cluster) options(a *archive.Archive) create.Options {
-	client := admin.Client(connect.Through(c.client()))
+	client := admin.Client(connect.Through(c.Client()))
 	return create.Options{Client: client, Archive: a, Copy: create.NewCopier(client, a, 2).Copy}
 }
 

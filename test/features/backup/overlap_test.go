@@ -22,10 +22,10 @@ import (
 func TestABackupThatIsOvertakenIsNotTheNewest(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	c.run("topics --create --topic orders")
-	c.produce("orders", "a")
+	c.Run("topics --create --topic orders")
+	c.Produce("orders", "a")
 	kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(c.options(s.archive()), func() {
-		c.produce("orders", "b")
+		c.Produce("orders", "b")
 		c.backUp(s)
 	})))
 	s.run(0, "prune --keep 0s --execute", "Deleted 1 generation")
@@ -35,31 +35,31 @@ func TestABackupThatIsOvertakenIsNotTheNewest(t *testing.T) {
 
 // interruptRestore leaves an unfinished restore of a topic.
 func (c *cluster) interruptRestore(s *store, topic string) {
-	c.t.Helper()
+	c.T.Helper()
 	path := s.objects("/" + topic + "/")[0]
 	intact := kit.MustGet(os.ReadFile(path))
-	kit.Must(c.t, os.WriteFile(path, make([]byte, len(intact)), 0o600))
-	c.fails("backup restore --execute --topics "+topic+s.from, "has not ended")
-	kit.Must(c.t, os.WriteFile(path, intact, 0o600))
+	kit.Must(c.T, os.WriteFile(path, make([]byte, len(intact)), 0o600))
+	c.Fails("backup restore --execute --topics "+topic+s.from, "has not ended")
+	kit.Must(c.T, os.WriteFile(path, intact, 0o600))
 }
 
 func TestABackupNoticesARestoreThatBeginsMeanwhile(t *testing.T) {
 	t.Parallel()
 	for name, before := range map[string]func(*cluster, *store){
 		"alone":              func(*cluster, *store) {},
-		"after a deletion":   func(c *cluster, _ *store) { c.deleteBelow("other", 2) },
+		"after a deletion":   func(c *cluster, _ *store) { c.DeleteBelow("other", 2) },
 		"after a new backup": func(c *cluster, s *store) { c.backUp(s) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c, s := start(t), newStore(t)
 			for _, topic := range []string{"orders", "other"} {
-				c.run("topics --create --topic " + topic)
-				c.produce(topic, "a")
+				c.Run("topics --create --topic " + topic)
+				c.Produce(topic, "a")
 			}
 			c.backUp(s)
-			c.run("topics --delete --topic orders")
-			c.produce("other", "b c")
+			c.Run("topics --delete --topic orders")
+			c.Produce("other", "b c")
 			c.commit("app", "other", 1)
 			kit.MustGet(create.Run(kit.Context(t), beforeFirstCopy(c.options(s.archive()), func() {
 				before(c, s)
@@ -108,12 +108,12 @@ func TestVerifyDoesNotMissWhatAPruneDeletesMeanwhile(t *testing.T) {
 			t.Parallel()
 			c, s := start(t), newStore(t)
 			for _, topic := range []string{"orders", "lost"} {
-				c.run("topics --create --topic " + topic)
-				c.produce(topic, "a")
+				c.Run("topics --create --topic " + topic)
+				c.Produce(topic, "a")
 			}
 			c.backUp(s)
-			c.produce("orders", "b")
-			c.deleteBelow("orders", 1)
+			c.Produce("orders", "b")
+			c.DeleteBelow("orders", 1)
 			c.backUp(s)
 			storage := kit.MustGet(setup.FromPropertiesAt(nil, kit.FileURL(s.dir)))
 			at.Store = storage.Store
@@ -134,11 +134,11 @@ func TestAPruneThatIsOvertakenKeepsTheGenerationOfARestore(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
 	for _, topic := range []string{"orders", "other"} {
-		c.run("topics --create --topic " + topic)
-		c.produce(topic, "a")
+		c.Run("topics --create --topic " + topic)
+		c.Produce(topic, "a")
 	}
 	c.backUp(s)
-	c.run("topics --delete --topic orders")
+	c.Run("topics --delete --topic orders")
 	c.backUp(s)
 	c.interruptRestore(s, "orders")
 	c.backUp(s)

@@ -22,13 +22,13 @@ func TestOnlyAPruneDeletes(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
 	for _, topic := range []string{"orders", "gone"} {
-		c.run("topics --create --topic " + topic)
-		c.produce(topic, "a b")
+		c.Run("topics --create --topic " + topic)
+		c.Produce(topic, "a b")
 	}
 	first := c.backUp(s)
-	c.produce("orders", "c")
-	c.deleteBelow("orders", 2)
-	c.run("topics --delete --topic gone")
+	c.Produce("orders", "c")
+	c.DeleteBelow("orders", 2)
+	c.Run("topics --delete --topic gone")
 	c.backUp(s)
 	c.restore(s, "--topics orders --as whole --at "+first.At)
 	c.wantRecords("whole", "0:a 1:b")
@@ -49,11 +49,11 @@ func TestAPruneKeepsTheGenerationOfAnUnfinishedRestore(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
 	for _, topic := range []string{"orders", "other"} {
-		c.run("topics --create --topic " + topic)
-		c.produce(topic, "a")
+		c.Run("topics --create --topic " + topic)
+		c.Produce(topic, "a")
 	}
 	c.backUp(s)
-	c.run("topics --delete --topic orders")
+	c.Run("topics --delete --topic orders")
 	c.interruptRestore(s, "orders")
 
 	c.backUp(s)
@@ -67,11 +67,11 @@ func TestAPruneKeepsTheGenerationOfAnUnfinishedRestore(t *testing.T) {
 func TestAPruneKeepsTheLastWholeGeneration(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	c.run("topics --create --topic orders")
-	c.run("topics --create --topic other")
+	c.Run("topics --create --topic orders")
+	c.Run("topics --create --topic other")
 	var times []string
 	for _, value := range []string{"a", "b", "c"} {
-		c.produce("orders", value)
+		c.Produce("orders", value)
 		c.backUp(s, "--topics other")
 		times = append(times, c.backUp(s).At)
 	}
@@ -101,8 +101,8 @@ func (l *lateLoss) Put(ctx context.Context, key string, body io.Reader, size int
 func TestABackupCopiesAgainWhatAPruneDeletesInTheLastMoment(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	c.run("topics --create --topic orders")
-	c.produce("orders", "a")
+	c.Run("topics --create --topic orders")
+	c.Produce("orders", "a")
 	storage := kit.MustGet(setup.FromPropertiesAt(nil, kit.FileURL(s.dir)))
 	storage.Store = &lateLoss{storage.Store, func() { kit.Must(t, os.Remove(s.objects("/orders/")[0])) }}
 	kit.MustGet(create.Run(kit.Context(t), c.options(kit.MustGet(archive.New(storage)))))
@@ -127,10 +127,10 @@ func (d *slowDeletion) Delete(ctx context.Context, keys ...string) error {
 func TestABackupDoesNotRelyOnObjectsThatAPruneIsDeleting(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	c.run("topics --create --topic other")
+	c.Run("topics --create --topic other")
 	c.backUp(s, "--topics other")
-	c.run("topics --create --topic orders")
-	c.produce("orders", "a")
+	c.Run("topics --create --topic orders")
+	c.Produce("orders", "a")
 	c.backUp(s)
 	// This is what a run leaves that was interrupted a month ago.
 	kit.Must(t, os.Remove(s.objects("/generations/")[1]))

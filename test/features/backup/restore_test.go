@@ -19,32 +19,32 @@ import (
 func TestAClusterOfThreeComesBackInOneNode(t *testing.T) {
 	t.Parallel()
 	source, target, s := startThree(t, "log.retention.hours=1000", "min.insync.replicas=2"), start(t), newStore(t)
-	source.run("topics --create --topic orders --partitions 3 --config max.message.bytes=2000000 --config deletion.protection=true")
-	client := source.client(kgo.ProducerBatchMaxBytes(2_000_000))
+	source.Run("topics --create --topic orders --partitions 3 --config max.message.bytes=2000000 --config deletion.protection=true")
+	client := source.Client(kgo.ProducerBatchMaxBytes(2_000_000))
 	for i := range 30 {
 		kit.Produce(t, client, &kgo.Record{Topic: "orders", Partition: int32(i % 2), Value: fmt.Append(nil, i)})
 	}
 	for _, topic := range []string{"trimmed", "emptied", "unused", "a.gregor-upload-b"} {
-		source.run("topics --create --topic " + topic)
+		source.Run("topics --create --topic " + topic)
 	}
 	// One batch, in the middle of which the log starts.
-	kit.Produce(t, source.client(kgo.ProducerLinger(time.Second)), newRecord("trimmed", "a"), newRecord("trimmed", "b"),
-		newRecord("trimmed", "c"))
-	source.deleteBelow("trimmed", 1)
-	source.produce("emptied", "a b")
-	source.deleteBelow("emptied", 2)
-	source.produce("a.gregor-upload-b", "a")
+	kit.Produce(t, source.Client(kgo.ProducerLinger(time.Second)), kit.NewRecord("trimmed", "a"), kit.NewRecord("trimmed", "b"),
+		kit.NewRecord("trimmed", "c"))
+	source.DeleteBelow("trimmed", 1)
+	source.Produce("emptied", "a b")
+	source.DeleteBelow("emptied", 2)
+	source.Produce("a.gregor-upload-b", "a")
 	source.commit("billing", "orders", 4)
 	source.commit("hasty", "trimmed", 1000)
-	source.run("share-groups --reset-offsets --group workers --topic trimmed --to-earliest --execute")
-	source.run("configs --alter --entity-type groups --entity-name workers --add-config share.record.lock.duration.ms=20000")
-	source.run("configs --alter --entity-type clients --entity-name app --add-config producer_byte_rate=5000000")
+	source.Run("share-groups --reset-offsets --group workers --topic trimmed --to-earliest --execute")
+	source.Run("configs --alter --entity-type groups --entity-name workers --add-config share.record.lock.duration.ms=20000")
+	source.Run("configs --alter --entity-type clients --entity-name app --add-config producer_byte_rate=5000000")
 	if g := source.backUp(s); len(g.Missing) > 0 {
 		t.Errorf("the backup lacks %q, want nothing", g.Missing)
 	}
 
-	target.run("backup restore"+s.from, "fewer replicas", "Nothing was changed. Add --execute to restore 5 topics.")
-	if topics := target.run("topics --list"); strings.TrimSpace(topics) != "" {
+	target.Run("backup restore"+s.from, "fewer replicas", "Nothing was changed. Add --execute to restore 5 topics.")
+	if topics := target.Stdout("topics --list"); strings.TrimSpace(topics) != "" {
 		t.Fatalf("a plan has created %q", topics)
 	}
 	target.restore(s, "", "Restored 5 topics.")
@@ -53,15 +53,15 @@ func TestAClusterOfThreeComesBackInOneNode(t *testing.T) {
 			t.Errorf("topic %s has %v, want %v", topic, got, want)
 		}
 	}
-	target.produce("emptied", "c")
+	target.Produce("emptied", "c")
 	target.wantRecords("emptied", "2:c")
 	if billing, hasty := target.position("billing", "orders"), target.position("hasty", "trimmed"); billing != 4 || hasty != 3 {
 		t.Errorf("the groups are at %d and %d, want 4, and the end 3", billing, hasty)
 	}
-	target.run("share-groups --describe --group workers", "trimmed")
-	target.run("export", "retention.ms: 3600000000", "max.message.bytes: 2000000", "deletion.protection: true",
+	target.Run("share-groups --describe --group workers", "trimmed")
+	target.Run("export", "retention.ms: 3600000000", "max.message.bytes: 2000000", "deletion.protection: true",
 		"share.record.lock.duration.ms: 20000", "producer_byte_rate: 5000000")
-	if exported := target.run("export"); strings.Contains(exported, "segment.bytes") {
+	if exported := target.Stdout("export"); strings.Contains(exported, "segment.bytes") {
 		t.Errorf("a default that both clusters share has become a setting:\n%s", exported)
 	}
 
@@ -75,20 +75,20 @@ func TestAClusterOfThreeComesBackInOneNode(t *testing.T) {
 func TestADeletedTopicComesBackIntoARunningCluster(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
-	c.run("topics --create --topic orders")
-	c.run("topics --create --topic other")
-	c.produce("orders", "a b")
+	c.Run("topics --create --topic orders")
+	c.Run("topics --create --topic other")
+	c.Produce("orders", "a b")
 	c.commit("billing", "orders", 1)
 	first := c.backUp(s)
-	c.produce("orders", "c")
+	c.Produce("orders", "c")
 	c.commit("billing", "orders", 2)
 	c.backUp(s)
 
-	c.fails("backup restore --execute"+s.from, "already has topics orders, other", "Nothing was changed.")
-	c.fails("backup restore --execute --topics orders --as other"+s.from, "already has topic other")
-	c.fails("backup restore --execute --topics o.* --as both"+s.from, "exactly one topic")
-	c.fails("backup restore --execute --topics order"+s.from, "must match a whole name")
-	c.fails("backup restore --execute --at 2020-01-01T00:00:00Z"+s.from, "the first is from "+first.At[:19])
+	c.Fails("backup restore --execute"+s.from, "already has topics orders, other", "Nothing was changed.")
+	c.Fails("backup restore --execute --topics orders --as other"+s.from, "already has topic other")
+	c.Fails("backup restore --execute --topics o.* --as both"+s.from, "exactly one topic")
+	c.Fails("backup restore --execute --topics order"+s.from, "must match a whole name")
+	c.Fails("backup restore --execute --at 2020-01-01T00:00:00Z"+s.from, "the first is from "+first.At[:19])
 	c.restore(s, "--topics orders --as before --at "+first.At)
 	c.wantRecords("before", "0:a 1:b")
 	if at := c.position("billing", "orders"); at != 2 {
@@ -96,14 +96,14 @@ func TestADeletedTopicComesBackIntoARunningCluster(t *testing.T) {
 	}
 
 	t.Log("the generations after the deletion do not hide the topic")
-	c.run("topics --delete --topic orders")
+	c.Run("topics --delete --topic orders")
 	c.backUp(s)
-	member := c.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("before"))
+	member := c.Client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("before"))
 	member.PollFetches(kit.Context(t))
-	c.fails("backup restore --execute --topics orders"+s.from, `group "billing"`, "Stop the consumers")
+	c.Fails("backup restore --execute --topics orders"+s.from, `group "billing"`, "Stop the consumers")
 	member.Close()
 	c.restore(s, "--topics orders", "Restored 1 topic.")
-	c.produce("orders", "d")
+	c.Produce("orders", "d")
 	c.restore(s, "--topics orders", "Restored 0 topics.")
 	c.wantRecords("orders", "0:a 1:b 2:c 3:d")
 	if at := c.position("billing", "orders"); at != 2 {
@@ -114,12 +114,12 @@ func TestADeletedTopicComesBackIntoARunningCluster(t *testing.T) {
 func TestTheBackupOfANewClusterDoesNotHideTheOldOne(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run("topics --create --topic orders")
-	source.run("topics --create --topic payments")
-	source.produce("orders", "a")
+	source.Run("topics --create --topic orders")
+	source.Run("topics --create --topic payments")
+	source.Produce("orders", "a")
 	source.backUp(s)
 	source.backUp(s, "--topics payments")
-	target.run("topics --create --topic early")
+	target.Run("topics --create --topic early")
 	target.backUp(s)
 	target.restore(s, "", "has only some topics", "Restored 2 topics.")
 	target.wantRecords("orders", "0:a")
@@ -128,30 +128,30 @@ func TestTheBackupOfANewClusterDoesNotHideTheOldOne(t *testing.T) {
 func TestRetentionDeletesNothingUnannounced(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t, "log.retention.check.interval.ms=3600000"), start(t), newStore(t)
-	client := source.client()
+	client := source.Client()
 	for _, topic := range []string{"old", "mixed"} {
-		source.run("topics --create --config retention.ms=3600000 --topic " + topic)
+		source.Run("topics --create --config retention.ms=3600000 --topic " + topic)
 		kit.Produce(t, client, &kgo.Record{Topic: topic, Value: []byte("a"), Timestamp: time.Now().Add(-2 * time.Hour)})
 	}
-	source.produce("mixed", "b")
+	source.Produce("mixed", "b")
 	source.backUp(s)
 
-	target.fails("backup restore --execute"+s.from, "1 of the 1 offsets of topic old are older than its retention.ms", "--expired keep")
-	target.run("backup restore --topics mixed"+s.from, "Warning: Up to 2 of the 2 offsets of topic mixed are older")
+	target.Fails("backup restore --execute"+s.from, "1 of the 1 offsets of topic old are older than its retention.ms", "--expired keep")
+	target.Run("backup restore --topics mixed"+s.from, "Warning: Up to 2 of the 2 offsets of topic mixed are older")
 	target.restore(s, "--topics old --as gone --expired delete", "so the cluster will delete them")
 	target.restore(s, "--expired keep", "Topic old gets retention.ms=-1")
-	target.await("get-offsets --topic gone --time earliest", "gone:0:1")
+	target.Await("get-offsets --topic gone --time earliest", "gone:0:1")
 	target.wantRecords("old", "0:a")
 }
 
 func TestDamagedObjectsAreRefusedByName(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run("topics --create --topic orders")
-	source.run("topics --create --topic sound")
-	source.produce("sound", "s")
+	source.Run("topics --create --topic orders")
+	source.Run("topics --create --topic sound")
+	source.Produce("sound", "s")
 	for _, word := range []string{"a", "b", "c"} {
-		source.produce("orders", word)
+		source.Produce("orders", word)
 		source.backUp(s)
 	}
 	path := s.objects("/orders/")[1]
@@ -162,10 +162,10 @@ func TestDamagedObjectsAreRefusedByName(t *testing.T) {
 	t.Log("a missing or shortened object is found before any change")
 	kit.Must(t, os.Remove(path))
 	s.run(1, "verify", name[:20]+"* is missing, with the offsets 1 to 1 of orders-0")
-	target.fails("backup restore --execute"+s.from, name[:20], "Nothing was changed.")
+	target.Fails("backup restore --execute"+s.from, name[:20], "Nothing was changed.")
 	kit.Must(t, os.WriteFile(path, intact[:len(intact)-1], 0o600))
 	s.run(1, "verify", name)
-	target.fails("backup restore --execute"+s.from, name, "Nothing was changed.")
+	target.Fails("backup restore --execute"+s.from, name, "Nothing was changed.")
 
 	t.Log("the next backup copies it again")
 	source.backUp(s)
@@ -176,9 +176,9 @@ func TestDamagedObjectsAreRefusedByName(t *testing.T) {
 	damaged[15]++
 	kit.Must(t, os.WriteFile(path, damaged, 0o600))
 	s.run(1, "verify", name)
-	target.fails("backup restore --execute"+s.from, name, "the restore of topic orders has not ended")
+	target.Fails("backup restore --execute"+s.from, name, "the restore of topic orders has not ended")
 	target.wantRecords("sound", "0:s")
-	if err := target.client().ProduceSync(kit.Context(t), newRecord("orders", "x")).FirstErr(); err == nil {
+	if err := target.Client().ProduceSync(kit.Context(t), kit.NewRecord("orders", "x")).FirstErr(); err == nil {
 		t.Error("a half-restored topic has taken a record")
 	}
 	if g := target.backUp(newStore(t)); !strings.Contains(fmt.Sprint(g.Missing), "topic orders, whose restore has not ended") {
@@ -187,7 +187,7 @@ func TestDamagedObjectsAreRefusedByName(t *testing.T) {
 
 	t.Log("with the object back, the restore goes on in its own generation")
 	kit.Must(t, os.WriteFile(path, intact, 0o600))
-	source.produce("orders", "d")
+	source.Produce("orders", "d")
 	source.backUp(s)
 	target.restore(s, "", "Restored 1 topic.")
 	target.wantRecords("orders", "0:a 1:b 2:c")
@@ -197,7 +197,7 @@ func TestDamagedObjectsAreRefusedByName(t *testing.T) {
 	newest := generations[len(generations)-1]
 	kit.Must(t, os.WriteFile(newest, []byte("x"), 0o600))
 	name = newest[strings.LastIndexAny(newest, `/\`)+1:]
-	target.fails("backup restore --topics orders --as again"+s.from, name, "--at")
+	target.Fails("backup restore --topics orders --as again"+s.from, name, "--at")
 	s.run(1, "list", name)
 	s.run(1, "prune --keep 0s --execute", name)
 	if left := len(s.objects("/generations/")); left != len(generations) {
@@ -238,8 +238,8 @@ func TestSchemasComeAlongWithAnyTopic(t *testing.T) {
 	s := newStore(t)
 	atSource("/subjects/orders-value/versions", `"int"`)
 	atOther("/subjects/own-value/versions", `"long"`)
-	source.run("topics --create --topic orders")
-	source.run("configs --alter --topic orders --add-config confluent.value.schema.validation=true")
+	source.Run("topics --create --topic orders")
+	source.Run("configs --alter --topic orders --add-config confluent.value.schema.validation=true")
 	source.backUp(s, "--topics orders")
 
 	atTarget("/subjects", "")
@@ -255,7 +255,7 @@ func TestSchemasComeAlongWithAnyTopic(t *testing.T) {
 	source.backUp(s, "--topics orders")
 	source.restore(s, "--topics orders --as copy", "Restored 1 topic.")
 	target.restore(s, "--topics orders --as copy", "Restored 1 topic.")
-	other.fails("backup restore --execute"+s.from, "other schemas", "--no-schemas")
+	other.Fails("backup restore --execute"+s.from, "other schemas", "--no-schemas")
 	other.restore(s, "--no-schemas", "Restored 1 topic.")
 	if got := atOther("/schemas/ids/1", ""); !strings.Contains(got, "long") {
 		t.Errorf("the cluster's own schema 1 is %s, want long", got)
@@ -270,63 +270,63 @@ func TestATieredTopicOutlastsItsSegments(t *testing.T) {
 		"remote.log.manager.task.interval.ms=50",
 	}
 	source, target := start(t, tiering...), start(t)
-	source.run("topics --create --topic events --config remote.storage.enable=true --config segment.ms=1 --config local.retention.ms=1")
+	source.Run("topics --create --topic events --config remote.storage.enable=true --config segment.ms=1 --config local.retention.ms=1")
 	var want []string
 	for i := range 5 {
-		source.produce("events", fmt.Sprint(i))
+		source.Produce("events", fmt.Sprint(i))
 		want = append(want, fmt.Sprintf("%d:%d", i, i))
 	}
-	source.await("get-offsets --topic events --time earliest-local", "events:0:5")
+	source.Await("get-offsets --topic events --time earliest-local", "events:0:5")
 
 	t.Log("without a backup, the commands read what tiered storage has saved")
 	kit.Eventually(t, func() error {
-		_, err := tool(t, 0, "backup list"+remote.from, "store of tiered storage", "COPIED-OFFSETS")
+		_, err := kit.TryTool(t, "", strings.Fields("backup list"+remote.from), 0, "store of tiered storage", "COPIED-OFFSETS")
 		return err
 	})
 
-	target.fails("backup restore --execute"+remote.from, "the brokers must run with it")
-	source.run("backup restore"+remote.from, "store of tiered storage", "nothing to restore")
+	target.Fails("backup restore --execute"+remote.from, "the brokers must run with it")
+	source.Run("backup restore"+remote.from, "store of tiered storage", "nothing to restore")
 
 	t.Log("a backup may share the store, and keeps the records that the cluster deletes there")
 	source.backUp(remote)
-	source.run("tiered check", "Orphans: 0.")
-	source.deleteBelow("events", 5)
+	source.Run("tiered check", "Orphans: 0.")
+	source.DeleteBelow("events", 5)
 	kit.Until(t, "the tiered segments are gone", func() bool { return len(remote.objects(".log")) == 0 })
 	target.restore(remote, "", "no tiered storage")
 	target.wantRecords("events", strings.Join(want, " "))
 	source.restore(remote, "--topics events --as again")
-	source.await("get-offsets --topic again --time earliest-local", "again:0:5")
+	source.Await("get-offsets --topic again --time earliest-local", "again:0:5")
 	source.wantRecords("again", strings.Join(want, " "))
 }
 
 func TestTheAuditLogOfTheNewClusterIsNoObstacle(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t, "audit.log.topic=audit"), start(t, "audit.log.topic=audit"), newStore(t)
-	source.run("topics --create --topic orders")
-	target.run("topics --create --topic early")
+	source.Run("topics --create --topic orders")
+	target.Run("topics --create --topic early")
 	for _, c := range []*cluster{source, target} {
-		c.await("consume audit", "CreateTopics")
+		c.Await("consume audit", "CreateTopics")
 	}
 	source.backUp(s)
 	target.restore(s, "", "Topic audit is left out", "Restored 1 topic.")
 	target.restore(s, "--topics audit --as old-audit")
-	target.run("consume old-audit", "orders")
+	target.Run("consume old-audit", "orders")
 }
 
 func TestARestoreNeverGuessesAmongClusters(t *testing.T) {
 	t.Parallel()
 	a, b, successor, s := start(t), start(t), start(t), newStore(t)
 	for c, word := range map[*cluster]string{a: "a", b: "b"} {
-		c.run("topics --create --topic orders")
-		c.run("topics --create --topic older")
-		c.produce("orders", word)
+		c.Run("topics --create --topic orders")
+		c.Run("topics --create --topic older")
+		c.Produce("orders", word)
 		c.backUp(s)
 	}
-	idOfA := kit.MustGet(a.admin().BrokerMetadata(kit.Context(t))).Cluster
-	a.run("topics --delete --topic older")
+	idOfA := kit.MustGet(a.Admin().BrokerMetadata(kit.Context(t))).Cluster
+	a.Run("topics --delete --topic older")
 	a.backUp(s)
-	a.run("topics --delete --topic orders")
-	a.fails("backup restore --execute --topics orders"+s.from, "--cluster", idOfA)
+	a.Run("topics --delete --topic orders")
+	a.Fails("backup restore --execute --topics orders"+s.from, "--cluster", idOfA)
 	a.restore(s, "--topics orders|older --cluster="+idOfA, "Only older generations have topic older")
 	a.wantRecords("orders", "0:a")
 
@@ -335,9 +335,9 @@ func TestARestoreNeverGuessesAmongClusters(t *testing.T) {
 	b.backUp(s)
 	successor.restore(s, "--topics older")
 	successor.backUp(s)
-	a.fails("backup restore"+s.from, "--cluster")
+	a.Fails("backup restore"+s.from, "--cluster")
 	successor.restore(s, "")
-	successor.produce("orders", "later")
+	successor.Produce("orders", "later")
 	successor.backUp(s)
 	successor.restore(s, "--topics orders --as copy")
 	successor.wantRecords("copy", "0:b 1:later")
@@ -346,10 +346,10 @@ func TestARestoreNeverGuessesAmongClusters(t *testing.T) {
 func TestATopicWithMorePartitionsThanOneRequestCreates(t *testing.T) {
 	kit.SoakOnly(t)
 	source, target, s := start(t), start(t), newStore(t)
-	source.run("topics --create --topic wide --partitions 6000")
-	source.run("topics --alter --topic wide --partitions 10500")
-	kit.Produce(t, source.client(), &kgo.Record{Topic: "wide", Partition: 10499, Value: []byte("last")})
+	source.Run("topics --create --topic wide --partitions 6000")
+	source.Run("topics --alter --topic wide --partitions 10500")
+	kit.Produce(t, source.Client(), &kgo.Record{Topic: "wide", Partition: 10499, Value: []byte("last")})
 	source.backUp(s)
 	target.restore(s, "")
-	target.run("consume wide --partition 10499", "last")
+	target.Run("consume wide --partition 10499", "last")
 }

@@ -17,7 +17,7 @@ import (
 func TestATopicsUnknownSettingIsOnlyAWarning(t *testing.T) {
 	t.Parallel()
 	source := start(t)
-	source.run(compacted)
+	source.Run(compacted)
 	o := source.options(newStore(t).archive())
 	direct := o.Client
 	leftover := request.Config{Name: "message.format.version", IsSensitive: true, Source: kmsg.ConfigSourceDynamicTopicConfig}

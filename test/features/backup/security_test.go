@@ -28,7 +28,7 @@ func startSecured(t *testing.T) (admin, alice *cluster) {
 	path := filepath.Join(t.TempDir(), "alice.properties")
 	kit.Must(t, os.WriteFile(path, []byte("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n"+
 		"sasl.jaas.config="+scramModule+` username="alice" password="alices-secret";`), 0o600))
-	return admin, &cluster{t: t, addr: fmt.Sprint("localhost:", secured), login: []string{"--command-config", path}}
+	return admin, &cluster{kit.Fixture{T: t, Addr: fmt.Sprint("localhost:", secured), Login: []string{"--command-config", path}}}
 }
 
 const scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule required"
@@ -36,18 +36,18 @@ const scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule req
 // withAlice returns a secured node whose user alice may read the topic orders, but not secret.
 func withAlice(t *testing.T) (admin, alice *cluster) {
 	admin, alice = startSecured(t)
-	admin.run("configs --alter --entity-type users --entity-name alice --add-config SCRAM-SHA-256=[password=alices-secret]")
+	admin.Run("configs --alter --entity-type users --entity-name alice --add-config SCRAM-SHA-256=[password=alices-secret]")
 	admin.grant("--topic orders --operation Read")
 	for _, topic := range []string{"orders", "secret"} {
-		admin.run("topics --create --topic " + topic)
-		admin.produce(topic, "in-plain-text")
+		admin.Run("topics --create --topic " + topic)
+		admin.Produce(topic, "in-plain-text")
 	}
 	return admin, alice
 }
 
 func (c *cluster) grant(what string) {
-	c.t.Helper()
-	c.run("acls --add --allow-principal User:alice " + what)
+	c.T.Helper()
+	c.Run("acls --add --allow-principal User:alice " + what)
 }
 
 func TestUsersLogInWithTheirOldPasswordsAndKeepTheirLimits(t *testing.T) {
@@ -55,11 +55,11 @@ func TestUsersLogInWithTheirOldPasswordsAndKeepTheirLimits(t *testing.T) {
 	source, _ := withAlice(t)
 	target, alice := startSecured(t)
 	s, key := newStore(t), newKey(t)
-	source.run("backup create"+s.to, "passwords of users and the secret settings are missing, because the backup is not encrypted")
+	source.Run("backup create"+s.to, "passwords of users and the secret settings are missing, because the backup is not encrypted")
 	if g := source.backUp(s, key); len(g.Missing) > 0 {
 		t.Errorf("an encrypted backup lacks %q, want nothing", g.Missing)
 	}
-	source.fails("backup create"+s.to, "is encrypted", "--key")
+	source.Fails("backup create"+s.to, "is encrypted", "--key")
 
 	t.Log("a generation with a new key does not need the old one")
 	key = newKey(t)
@@ -75,23 +75,23 @@ func TestUsersLogInWithTheirOldPasswordsAndKeepTheirLimits(t *testing.T) {
 		t.Errorf("with the key, verify says %s", output)
 	}
 
-	target.fails("backup restore --execute"+s.from, "its key is missing", "--key")
+	target.Fails("backup restore --execute"+s.from, "its key is missing", "--key")
 	other := newKey(t)
-	target.fails("backup restore --execute"+s.from+other, "The given key is another one")
+	target.Fails("backup restore --execute"+s.from+other, "The given key is another one")
 	s.run(1, "verify"+other, "does not decrypt")
-	start(t).fails("backup restore --execute"+s.from+key, "no authorizer", "--no-acls", "Nothing was changed.")
+	start(t).Fails("backup restore --execute"+s.from+key, "no authorizer", "--no-acls", "Nothing was changed.")
 	target.restore(s, key, "Passwords and secrets: 1. ACLs: 1.")
 	alice.wantRecords("orders", "0:in-plain-text")
-	alice.fails("consume secret", "secret")
+	alice.Fails("consume secret", "secret")
 
 	t.Log("a single topic does not bring back a permission that was removed since")
-	target.run("acls --remove --force --allow-principal User:alice --topic orders --operation Read")
-	target.run("topics --delete --topic orders")
+	target.Run("acls --remove --force --allow-principal User:alice --topic orders --operation Read")
+	target.Run("topics --delete --topic orders")
 	target.restore(s, key, "--with-access", "Restored 1 topic.")
-	target.run("topics --delete --topic orders")
+	target.Run("topics --delete --topic orders")
 	target.restore(s, "--topics orders"+key, "--with-access")
 	target.restore(s, key, "Restored 0 topics.", "ACLs: 0.")
-	alice.fails("consume orders", "orders")
+	alice.Fails("consume orders", "orders")
 	target.restore(s, "--with-access"+key, "ACLs: 1.")
 }
 
@@ -103,15 +103,15 @@ func TestARestoreOpensNoProtectedTopicToEverybody(t *testing.T) {
 	const restore = "backup restore --execute --topics "
 
 	unsecured := start(t)
-	unsecured.fails(restore+"orders"+s.from, "no authorizer", "Nothing was changed.")
+	unsecured.Fails(restore+"orders"+s.from, "no authorizer", "Nothing was changed.")
 	unsecured.restore(s, "--topics secret --no-acls")
-	unsecured.fails("backup restore --execute"+s.from, "no authorizer", "Nothing was changed.")
+	unsecured.Fails("backup restore --execute"+s.from, "no authorizer", "Nothing was changed.")
 
 	lenient := start(t, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"allow.everyone.if.no.acl.found=true", "super.users=User:ANONYMOUS")
-	lenient.fails(restore+"orders"+s.from, "topic orders", "allow.everyone.if.no.acl.found", "Nothing was changed.")
+	lenient.Fails(restore+"orders"+s.from, "topic orders", "allow.everyone.if.no.acl.found", "Nothing was changed.")
 	lenient.restore(s, "--topics secret", "Everybody can use topic secret")
-	lenient.fails(restore+"orders --as copy --with-access"+s.from, "topic copy", "Nothing was changed.")
+	lenient.Fails(restore+"orders --as copy --with-access"+s.from, "topic copy", "Nothing was changed.")
 	lenient.restore(s, "--topics orders --with-access")
 	lenient.grant("--topic co --resource-pattern-type prefixed --operation Read")
 	lenient.restore(s, "--topics orders --as copy")
@@ -122,21 +122,21 @@ func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {
 	admin, alice := withAlice(t)
 	s, key := newStore(t), newKey(t)
 
-	alice.fails("backup create"+s.to, "DescribeConfigs on", "orders")
+	alice.Fails("backup create"+s.to, "DescribeConfigs on", "orders")
 	admin.grant("--topic orders --operation DescribeConfigs")
 	visible := newStore(t)
-	alice.run("backup create"+visible.to, "It has 1 topic", "topics that are hidden")
+	alice.Run("backup create"+visible.to, "It has 1 topic", "topics that are hidden")
 	visible.run(0, "list", ".*")
 	admin.grant("--topic * --operation DescribeConfigs --operation Describe")
-	alice.fails("backup create"+s.to+key, "the user needs Read on topic secret")
+	alice.Fails("backup create"+s.to+key, "the user needs Read on topic secret")
 	s.run(1, "list", "no complete backup")
-	producer := admin.client(kgo.TransactionalID("app"))
+	producer := admin.Client(kgo.TransactionalID("app"))
 	kit.Must(t, producer.BeginTransaction())
-	kit.Produce(t, producer, newRecord("orders", "a"))
-	alice.run("backup create --topics orders"+s.to+key,
+	kit.Produce(t, producer, kit.NewRecord("orders", "a"))
+	alice.Run("backup create --topics orders"+s.to+key,
 		"lacks ACLs", "groups that are hidden", "only a super user may read them",
 		"1 producer may be cut, because no coordinator describes them")
-	alice.fails("backup restore --topics orders --as copy --execute"+s.from+key, "Alter on the cluster")
+	alice.Fails("backup restore --topics orders --as copy --execute"+s.from+key, "Alter on the cluster")
 }
 
 func TestARestoreSaysThatATopicOfOnlySuperUsersBecomesOpen(t *testing.T) {
@@ -144,7 +144,7 @@ func TestARestoreSaysThatATopicOfOnlySuperUsersBecomesOpen(t *testing.T) {
 	const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	const superUser = "super.users=User:ANONYMOUS"
 	source, s := start(t, authorizer, superUser), newStore(t)
-	source.run("topics --create --topic secret")
+	source.Run("topics --create --topic secret")
 	source.backUp(s)
 	start(t, authorizer, superUser, "allow.everyone.if.no.acl.found=true").restore(s, "", "Everybody can use topic secret")
 }

@@ -21,18 +21,18 @@ import (
 func TestOpenAndAbortedTransactionsStayHidden(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
-	source.run("topics --create --topic orders")
-	producer := source.client(kgo.TransactionalID("app"))
+	source.Run("topics --create --topic orders")
+	producer := source.Client(kgo.TransactionalID("app"))
 	write := func(word string) {
 		kit.Must(t, producer.BeginTransaction())
-		kit.Produce(t, producer, newRecord("orders", word))
+		kit.Produce(t, producer, kit.NewRecord("orders", word))
 	}
 	write("committed")
 	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	write("aborted")
 	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryAbort))
 	write("open")
-	source.produce("orders", "plain")
+	source.Produce("orders", "plain")
 	first := source.backUp(s)
 	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	source.backUp(s)
@@ -54,7 +54,7 @@ func transact(ctx context.Context, producer *kgo.Client, name string, n int) err
 	}
 	var records []*kgo.Record
 	for _, topic := range outputs {
-		records = append(records, newRecord(topic, fmt.Sprintf("%s=%d", name, n)))
+		records = append(records, kit.NewRecord(topic, fmt.Sprintf("%s=%d", name, n)))
 	}
 	if err := producer.ProduceSync(ctx, records...).FirstErr(); err != nil {
 		return err
@@ -81,13 +81,13 @@ func TestBusyTransactionsAreWholeAndMatchTheirPositions(t *testing.T) {
 	t.Parallel()
 	source, target, s := startThree(t), start(t), newStore(t)
 	for _, topic := range append(outputs, "in") {
-		source.run("topics --create --topic " + topic)
+		source.Run("topics --create --topic " + topic)
 	}
 	input := make([]*kgo.Record, 50_000)
 	for i := range input {
-		input[i] = newRecord("in", strconv.Itoa(i))
+		input[i] = kit.NewRecord("in", strconv.Itoa(i))
 	}
-	kit.Produce(t, source.client(), input...)
+	kit.Produce(t, source.Client(), input...)
 
 	ctx, stop := context.WithCancel(kit.Context(t))
 	var running sync.WaitGroup
@@ -95,12 +95,12 @@ func TestBusyTransactionsAreWholeAndMatchTheirPositions(t *testing.T) {
 	defer stop()
 	committed := map[string]*atomic.Int64{"new": {}, "old": {}}
 	for name, options := range map[string][]kgo.Opt{"new": nil, "old": {beforeKIP890}} {
-		session := kit.MustGet(kgo.NewGroupTransactSession(append(options, kgo.SeedBrokers(source.addr), kgo.TransactionalID(name),
+		session := kit.MustGet(kgo.NewGroupTransactSession(append(options, kgo.SeedBrokers(source.Addr), kgo.TransactionalID(name),
 			kgo.ConsumerGroup(name), kgo.ConsumeTopics("in"), kgo.ProducerLinger(0))...))
 		running.Go(func() {
 			defer session.Close()
 			for session.PollRecords(ctx, 1).NumRecords() == 1 && session.Begin() == nil {
-				session.ProduceSync(ctx, newRecord(outputs[0], name), newRecord(outputs[1], name))
+				session.ProduceSync(ctx, kit.NewRecord(outputs[0], name), kit.NewRecord(outputs[1], name))
 				if isCommitted, _ := session.End(ctx, kgo.TryCommit); isCommitted {
 					committed[name].Add(1)
 				}
@@ -149,11 +149,11 @@ func TestWithoutAHoldATransactionIsLeftOutOrCounted(t *testing.T) {
 	t.Parallel()
 	source, target, s := start(t), start(t), newStore(t)
 	for _, topic := range outputs {
-		source.run("topics --create --topic " + topic)
+		source.Run("topics --create --topic " + topic)
 	}
 	producers := map[string]*kgo.Client{
-		"new": source.client(kgo.TransactionalID("new"), kgo.ProducerLinger(0)),
-		"old": source.client(kgo.TransactionalID("old"), kgo.ProducerLinger(0), beforeKIP890),
+		"new": source.Client(kgo.TransactionalID("new"), kgo.ProducerLinger(0)),
+		"old": source.Client(kgo.TransactionalID("old"), kgo.ProducerLinger(0), beforeKIP890),
 	}
 	n := 0
 	commitBoth := func() {
@@ -181,10 +181,10 @@ func TestRecordsThatGoWhileABackupWaitsForAHoldAreNotMissed(t *testing.T) {
 	t.Parallel()
 	c, s := start(t), newStore(t)
 	for _, topic := range append(outputs, "purged") {
-		c.run("topics --create --topic " + topic)
+		c.Run("topics --create --topic " + topic)
 	}
-	c.produce("purged", "a b")
-	producer := c.client(kgo.TransactionalID("busy"), kgo.ProducerLinger(0))
+	c.Produce("purged", "a b")
+	producer := c.Client(kgo.TransactionalID("busy"), kgo.ProducerLinger(0))
 	o := c.options(s.archive())
 	brokers := o.Client
 	hasCommitted, hasRefused := false, false
@@ -199,7 +199,7 @@ func TestRecordsThatGoWhileABackupWaitsForAHoldAreNotMissed(t *testing.T) {
 			case *kmsg.DescribeClusterRequest:
 				if q, _ := backupwire.QuestionIn(req); q.Kind == backupwire.AskHold && !hasRefused {
 					hasRefused = true
-					c.deleteBelow("purged", 1)
+					c.DeleteBelow("purged", 1)
 					resp := kmsg.NewPtrDescribeClusterResponse()
 					backupwire.Answer{WaitMs: 1}.Put(&resp.UnknownTags)
 					return resp, nil

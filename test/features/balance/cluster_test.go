@@ -39,8 +39,7 @@ func startCluster(t *testing.T, o kit.ClusterOptions) *cluster {
 	return c
 }
 
-// addBroker starts a broker-only node with the next free id, and waits until a Metadata response
-// lists it.
+// addBroker starts a broker-only node with the next free id.
 func (c *cluster) addBroker(t *testing.T, extra ...string) *kit.Server {
 	t.Helper()
 	id := int32(len(c.Nodes) + 1)
@@ -57,24 +56,13 @@ func (c *cluster) addBroker(t *testing.T, extra ...string) *kit.Server {
 	}
 	s := kit.Start(t, kit.Options{Ours: true, Extra: slices.Concat(settings, c.options.Extra, extra)})
 	c.Nodes = append(c.Nodes, s)
-	kit.Eventually(t, func() error {
-		// Send a raw request, because kadm would return cached metadata.
-		m, err := kmsg.NewPtrMetadataRequest().RequestWith(kit.Context(t), c.kafka)
-		if err != nil {
-			return err
-		}
-		if !slices.ContainsFunc(m.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == id }) {
-			return fmt.Errorf("broker %d is not among %v", id, m.Brokers)
-		}
-		return nil
-	})
 	return s
 }
 
 // awaitWhole waits until the given number of brokers are up, and all replicas are in sync.
 func (c *cluster) awaitWhole(t *testing.T, brokers int) {
 	t.Helper()
-	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), c.admin, brokers) })
+	kit.AwaitWhole(t, c.admin, brokers)
 }
 
 // createTopic creates a topic, and writes about the given number of random, incompressible bytes to
@@ -107,10 +95,8 @@ func (c *cluster) tool(t *testing.T, name string, args ...string) reference.Resu
 // mustTool runs a gregor command that must succeed, and returns its standard output.
 func (c *cluster) mustTool(t *testing.T, name string, args ...string) string {
 	t.Helper()
-	r := c.tool(t, name, args...)
-	if r.Code != 0 {
-		t.Fatalf("%s %q: exit code %d\n%s%s", name, args, r.Code, r.Stdout, r.Stderr)
-	}
+	r, err := kit.TryTool(t, "", append([]string{name, "--bootstrap-server", c.bootstrap()}, args...), 0)
+	kit.Must(t, err)
 	return r.Stdout
 }
 

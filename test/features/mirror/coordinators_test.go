@@ -17,21 +17,21 @@ func TestAPromotionWaitsForAGroupWithoutACoordinator(t *testing.T) {
 	settings := append(slices.Clone(quick), "offsets.topic.replication.factor=1")
 	nodes := kit.StartCluster(t, kit.ClusterOptions{Extra: settings})
 	source, target := of(t, nodes.Nodes...), start(t)
-	source.run("topics --create --topic orders --replication-factor 3")
-	source.produce("orders", "a b")
+	source.Run("topics --create --topic orders --replication-factor 3")
+	source.Produce("orders", "a b")
 	source.commit("billing", "orders", 1)
-	topics := kit.MustGet(source.admin().ListTopicsWithInternal(kit.Context(t)))
+	topics := kit.MustGet(source.Admin().ListTopicsWithInternal(kit.Context(t)))
 	coordinator := topics["__consumer_offsets"].Partitions[0].Leader
-	source.addr = nodes.Node(coordinator%3 + 1).Addr
+	source.Addr = nodes.Node(coordinator%3 + 1).Addr
 	target.follow(source)
 	target.awaitOffset("billing", "orders", 1)
-	target.run("mirror pause dr")
+	target.Run("mirror pause dr")
 	source.commit("billing", "orders", 2)
 
 	kit.Must(t, nodes.Node(coordinator).Stop())
-	target.fails("mirror promote dr --execute", "was not promoted", "no broker has listed the groups in __consumer_offsets-0")
+	target.Fails("mirror promote dr --execute", "was not promoted", "no broker has listed the groups in __consumer_offsets-0")
 	nodes.Node(coordinator).Restart(t)
-	target.await("mirror promote dr --execute", "Start the producers and consumers on this cluster")
+	target.Await("mirror promote dr --execute", "Start the producers and consumers on this cluster")
 	target.awaitOffset("billing", "orders", 2)
 }
 
@@ -52,29 +52,29 @@ func TestAGroupWithoutACoordinatorHoldsUpOnlyItsOwnACLs(t *testing.T) {
 		"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=1", "default.replication.factor=3",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")})
 	target := of(t, nodes.Nodes...)
-	source.run("topics --create --topic orders")
+	source.Run("topics --create --topic orders")
 	target.follow(source)
 	source.commit("billing", "orders", 0)
 	target.awaitOffset("billing", "orders", 0)
 	groupOf := map[int32]string{} // by coordinator
-	for index, p := range kit.MustGet(target.admin().ListTopicsWithInternal(kit.Context(t)))["__consumer_offsets"].Partitions {
+	for index, p := range kit.MustGet(target.Admin().ListTopicsWithInternal(kit.Context(t)))["__consumer_offsets"].Partitions {
 		groupOf[p.Leader] = groupIn(index, 3)
 	}
 	served, orphaned := groupOf[1], groupOf[3]
 	permissions := fmt.Sprintf("--operation Read --group %s --group %s", served, orphaned)
 	source.grant(permissions)
-	target.await("acls --list", served, orphaned)
+	target.Await("acls --list", served, orphaned)
 	awaitRevoked := func(group string) {
-		kit.Until(t, "the ACL of "+group+" is revoked", func() bool { return !strings.Contains(target.run("acls --list"), group) })
+		kit.Until(t, "the ACL of "+group+" is revoked", func() bool { return !strings.Contains(target.Run("acls --list"), group) })
 	}
 
 	kit.Must(t, nodes.Node(3).Stop())
-	source.run("acls --remove --force --allow-principal User:alice " + permissions)
+	source.Run("acls --remove --force --allow-principal User:alice " + permissions)
 	awaitRevoked(served)
-	target.await("mirror status", "the ACLs of group "+orphaned+" are not changed")
-	target.run("acls --list", orphaned)
+	target.Await("mirror status", "the ACLs of group "+orphaned+" are not changed")
+	target.Run("acls --list", orphaned)
 	source.commit(orphaned, "orders", 0)
-	target.await("mirror promote dr", "its partition of __consumer_offsets has no leader here")
+	target.Await("mirror promote dr", "its partition of __consumer_offsets has no leader here")
 	nodes.Node(3).Restart(t)
 	awaitRevoked(orphaned)
 }

@@ -42,52 +42,52 @@ func TestAClusterFollowsTakesOverAndHandsBack(t *testing.T) {
 }
 
 func followChanges(t *testing.T, source, target *cluster) {
-	source.run("topics --create --topic orders --config max.message.bytes=4321")
-	source.produce("orders", "a b c")
+	source.Run("topics --create --topic orders --config max.message.bytes=4321")
+	source.Produce("orders", "a b c")
 	source.commit("billing", "orders", 2)
 	target.follow(source)
 	target.follow(source)
 	target.wantRecords("orders", "0:a 1:b 2:c")
-	target.run("topics --describe --topic orders", "ReplicationFactor: 3", "retention.ms=-1", "max.message.bytes=4321")
+	target.Run("topics --describe --topic orders", "ReplicationFactor: 3", "retention.ms=-1", "max.message.bytes=4321")
 	if commit := target.awaitOffset("billing", "orders", 2); commit.LeaderEpoch != -1 || commit.Metadata != "note" {
 		t.Errorf("the copied commit is %+v, want no leader epoch and the source's metadata", commit)
 	}
 
-	source.run("topics --create --topic later")
-	source.produce("later", "x")
-	source.run("topics --alter --topic orders --partitions 2")
-	source.run("configs --alter --topic orders --add-config retention.ms=86400000 --delete-config max.message.bytes")
+	source.Run("topics --create --topic later")
+	source.Produce("later", "x")
+	source.Run("topics --alter --topic orders --partitions 2")
+	source.Run("configs --alter --topic orders --add-config retention.ms=86400000 --delete-config max.message.bytes")
 	target.awaitEnd("later", 1)
 	target.awaitEnd("orders", 3, 0)
-	target.await("topics --describe --topic orders", "retention.ms=86400000", "max.message.bytes=1048588")
+	target.Await("topics --describe --topic orders", "retention.ms=86400000", "max.message.bytes=1048588")
 }
 
 func promote(source, target *cluster) {
-	source.produce("orders", "d")
+	source.Produce("orders", "d")
 	source.commit("billing", "orders", 4)
-	target.run("mirror promote dr", "Nothing was changed")
-	target.run("mirror promote dr --execute", "Opened 2 topics with 3 partitions")
-	target.run("mirror promote dr --execute", "are open")
+	target.Run("mirror promote dr", "Nothing was changed")
+	target.Run("mirror promote dr --execute", "Opened 2 topics with 3 partitions")
+	target.Run("mirror promote dr --execute", "are open")
 	target.awaitOffset("billing", "orders", 4)
-	target.produce("orders", "e")
+	target.Produce("orders", "e")
 	target.wantRecords("orders", "0:a 1:b 2:c 3:d 4:e")
 }
 
 func failBack(source, target *cluster) {
-	source.produce("orders", "forgotten producer")
+	source.Produce("orders", "forgotten producer")
 	source.commit("billing", "orders", 6)
 	target.commit("billing", "orders", 5)
-	source.run("mirror reverse dr --source "+target.addr, "2 records", "Nothing was changed")
+	source.Run("mirror reverse dr --source "+target.Addr, "2 records", "Nothing was changed")
 	source.wantRecords("orders", "0:a 1:b 2:c 3:d 4:forgotten 5:producer")
-	source.run("mirror reverse dr --execute --source "+target.addr, "Set 2 records aside")
-	source.run("mirror reverse dr --execute --source " + target.addr)
+	source.Run("mirror reverse dr --execute --source "+target.Addr, "Set 2 records aside")
+	source.Run("mirror reverse dr --execute --source " + target.Addr)
 	source.wantRecords("orders", "0:a 1:b 2:c 3:d 4:e")
-	source.run("mirror promote dr --execute")
+	source.Run("mirror promote dr --execute")
 	source.awaitOffset("billing", "orders", 5)
-	source.produce("orders", "f")
+	source.Produce("orders", "f")
 	source.wantRecords("orders", "0:a 1:b 2:c 3:d 4:e 5:f")
 
-	target.run("mirror reverse dr --execute --source "+source.addr, "has 0 records that the other one lacks")
+	target.Run("mirror reverse dr --execute --source "+source.Addr, "has 0 records that the other one lacks")
 	target.wantRecords("orders", "0:a 1:b 2:c 3:d 4:e 5:f")
 }
 
@@ -96,107 +96,108 @@ func TestACopyIsReadOnly(t *testing.T) {
 	source, target := following(t, "a b")
 	refused := func() {
 		t.Helper()
-		if err := target.client().ProduceSync(kit.Context(t), newRecord("orders", "x")).FirstErr(); !errors.Is(err, kerr.PolicyViolation) {
-			t.Errorf("a producer gets %v, want POLICY_VIOLATION", err)
+		refusal := target.Client().ProduceSync(kit.Context(t), kit.NewRecord("orders", "x")).FirstErr()
+		if !errors.Is(refusal, kerr.PolicyViolation) {
+			t.Errorf("a producer gets %v, want POLICY_VIOLATION", refusal)
 		}
 		var first kadm.Offsets
 		first.Add(kadm.Offset{Topic: "orders", At: 1})
-		deleted, err := target.admin().DeleteRecords(kit.Context(t), first)
+		deleted, err := target.Admin().DeleteRecords(kit.Context(t), first)
 		if err = errors.Join(err, deleted.Error()); !errors.Is(err, kerr.PolicyViolation) {
 			t.Errorf("DeleteRecords gets %v, want POLICY_VIOLATION", err)
 		}
-		target.fails("topics --alter --topic orders --partitions 2", "Add the partitions at the source")
-		target.fails("mirror delete dr", "orders is not open")
+		target.Fails("topics --alter --topic orders --partitions 2", "Add the partitions at the source")
+		target.Fails("mirror delete dr", "orders is not open")
 	}
 	refused()
-	kit.AwaitMatch(t, target.brokers[0].Log, "reason=read_only_copy topic=orders")
-	target.run("mirror pause dr")
-	target.run("mirror pause dr")
-	source.produce("orders", "c")
+	kit.AwaitMatch(t, target.Brokers[0].Log, "reason=read_only_copy topic=orders")
+	target.Run("mirror pause dr")
+	target.Run("mirror pause dr")
+	source.Produce("orders", "c")
 	refused()
 
 	t.Log("the tools for settings neither open the topic nor remove the mirror")
-	_, err := target.try(0, "configs --alter --topic orders --delete-config gregor.mirror")
+	_, err := target.Try(0, "configs --alter --topic orders --delete-config gregor.mirror")
 	if err == nil {
 		t.Error("kafka-configs has deleted the topic's state")
 	}
-	kit.MustGet(target.admin().AlterTopicConfigsState(kit.Context(t), nil, "orders"))
-	kit.MustGet(target.admin().AlterBrokerConfigsState(kit.Context(t), nil))
-	target.brokers[0].Kill()
-	target.brokers[0].Restart(t)
+	kit.MustGet(target.Admin().AlterTopicConfigsState(kit.Context(t), nil, "orders"))
+	kit.MustGet(target.Admin().AlterBrokerConfigsState(kit.Context(t), nil))
+	target.Brokers[0].Kill()
+	target.Brokers[0].Restart(t)
 	refused()
 	target.awaitTopic("orders", "is paused", func(state string, got []partition) bool { return state == "paused" && got[0].End == 2 })
-	target.run("mirror resume dr")
+	target.Run("mirror resume dr")
 	target.wantRecords("orders", "0:a 1:b 2:c")
 }
 
 func TestAPromotionWaitsForAQuietSource(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a")
-	producer := source.client(kgo.TransactionalID("payments"))
+	producer := source.Client(kgo.TransactionalID("payments"))
 	kit.Must(t, producer.BeginTransaction())
-	kit.Produce(t, producer, newRecord("orders", "b"))
-	target.fails("mirror promote dr --execute", "open transactions in partition orders-0")
+	kit.Produce(t, producer, kit.NewRecord("orders", "b"))
+	target.Fails("mirror promote dr --execute", "open transactions in partition orders-0")
 	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 
 	stop, stopped := make(chan struct{}), make(chan int)
 	go func() {
-		client, end := source.client(), 3
+		client, end := source.Client(), 3
 		for {
 			select {
 			case <-stop:
 				stopped <- end
 				return
 			default:
-				if client.ProduceSync(kit.Context(t), newRecord("orders", "more")).FirstErr() == nil {
+				if client.ProduceSync(kit.Context(t), kit.NewRecord("orders", "more")).FirstErr() == nil {
 					end++
 				}
 			}
 		}
 	}()
-	_, err := target.try(1, "mirror promote dr --execute", "still grows")
+	_, err := target.Try(1, "mirror promote dr --execute", "still grows")
 	close(stop)
 	end := <-stopped
 	kit.Must(t, err)
 	target.awaitEnd("orders", end)
 
-	source.brokers[0].Kill()
-	target.fails("mirror promote dr --execute", "gregor mirror failover")
-	target.run("mirror status", "following")
+	source.Brokers[0].Kill()
+	target.Fails("mirror promote dr --execute", "gregor mirror failover")
+	target.Run("mirror status", "following")
 }
 
 func TestAFailoverAbortsTransactionsAndForgetsTheProducersOfTheSource(t *testing.T) {
 	t.Parallel()
 	source, target := start(t), start(t)
 	// Both clusters count their producers from 0, and both producers write with sequence number 0.
-	target.run("topics --create --topic own")
-	resident := target.client()
-	kit.Produce(t, resident, newRecord("own", "x"))
-	source.run("topics --create --topic orders")
-	source.produce("orders", "a")
-	producer := source.client(kgo.TransactionalID("payments"))
+	target.Run("topics --create --topic own")
+	resident := target.Client()
+	kit.Produce(t, resident, kit.NewRecord("own", "x"))
+	source.Run("topics --create --topic orders")
+	source.Produce("orders", "a")
+	producer := source.Client(kgo.TransactionalID("payments"))
 	kit.Must(t, producer.BeginTransaction())
-	kit.Produce(t, producer, newRecord("orders", "undecided"))
+	kit.Produce(t, producer, kit.NewRecord("orders", "undecided"))
 	target.follow(source)
 	target.awaitEnd("orders", 2)
-	target.run("mirror pause dr")
-	source.produce("orders", "lost")
+	target.Run("mirror pause dr")
+	source.Produce("orders", "lost")
 	source.commit("billing", "orders", 3)
-	source.brokers[0].Kill()
+	source.Brokers[0].Kill()
 
-	target.run("mirror failover dr", "Nothing was changed")
-	target.run("mirror failover dr --execute", "last known lag", "Transactions that were open in partition orders-0 are aborted")
-	kit.Produce(t, resident, newRecord("orders", "b"))
+	target.Run("mirror failover dr", "Nothing was changed")
+	target.Run("mirror failover dr --execute", "last known lag", "Transactions that were open in partition orders-0 are aborted")
+	kit.Produce(t, resident, kit.NewRecord("orders", "b"))
 	target.wantRecords("orders", "0:a 3:b")
-	target.brokers[0].Kill()
-	target.brokers[0].Restart(t)
-	kit.Produce(t, resident, newRecord("orders", "c"))
+	target.Brokers[0].Kill()
+	target.Brokers[0].Restart(t)
+	kit.Produce(t, resident, kit.NewRecord("orders", "c"))
 	target.wantRecords("orders", "0:a 3:b 4:c")
 
-	target.fails("mirror resume dr", "gregor mirror reverse")
-	target.run("mirror delete dr", "Its topics stay")
-	target.run("mirror delete dr", "no mirror dr")
-	if output := target.run("mirror status --json"); strings.Join(strings.Fields(output), "") != `{"mirrors":[]}` {
+	target.Fails("mirror resume dr", "gregor mirror reverse")
+	target.Run("mirror delete dr", "Its topics stay")
+	target.Run("mirror delete dr", "no mirror dr")
+	if output := target.Run("mirror status --json"); strings.Join(strings.Fields(output), "") != `{"mirrors":[]}` {
 		t.Errorf("the status without mirrors is %s", output)
 	}
 	target.wantRecords("orders", "0:a 3:b 4:c")
@@ -215,7 +216,7 @@ func TestOffsetsAreCopiedUntilTheGroupIsUsedOnTheTarget(t *testing.T) {
 	target.commit("moved", "orders", 2)
 	source.commit("moved", "orders", 3)
 	source.commit("start", "orders", 1)
-	target.run("mirror promote dr --execute")
+	target.Run("mirror promote dr --execute")
 	target.awaitOffset("start", "orders", 1)
 	target.awaitOffset("moved", "orders", 2)
 }
@@ -224,18 +225,18 @@ func TestTopicsCanMoveOneByOne(t *testing.T) {
 	t.Parallel()
 	source, target := start(t), start(t)
 	for _, topic := range []string{"orders", "payments", "orders-archive"} {
-		source.run("topics --create --topic " + topic)
-		source.produce(topic, "a")
+		source.Run("topics --create --topic " + topic)
+		source.Produce(topic, "a")
 	}
-	target.run("mirror create dr --topics orders|payments --source "+source.addr, "2 topics")
-	target.run("mirror promote dr --topics orders --execute", "Opened 1 topic")
-	target.produce("orders", "b")
-	source.produce("payments", "b")
+	target.Run("mirror create dr --topics orders|payments --source "+source.Addr, "2 topics")
+	target.Run("mirror promote dr --topics orders --execute", "Opened 1 topic")
+	target.Produce("orders", "b")
+	source.Produce("payments", "b")
 	target.awaitEnd("payments", 2)
 
-	target.run("mirror update dr --topics orders.*|payments --rate 1MB")
+	target.Run("mirror update dr --topics orders.*|payments --rate 1MB")
 	target.awaitEnd("orders-archive", 1)
-	target.run("mirror status dr", "976.6 KiB/s")
+	target.Run("mirror status dr", "976.6 KiB/s")
 	target.wantRecords("orders", "0:a 1:b")
 }
 
@@ -244,22 +245,22 @@ func TestAMirrorOfAMirrorFollowsThroughAPromotion(t *testing.T) {
 	first, second := following(t, "a")
 	third := start(t)
 	third.follow(second)
-	first.produce("orders", "b")
+	first.Produce("orders", "b")
 	first.commit("billing", "orders", 2)
 	third.awaitEnd("orders", 2)
 	third.awaitOffset("billing", "orders", 2)
-	second.run("mirror promote dr --execute")
-	second.produce("orders", "c")
+	second.Run("mirror promote dr --execute")
+	second.Produce("orders", "c")
 	third.awaitEnd("orders", 3)
-	third.run("mirror promote dr --execute")
-	third.produce("orders", "d")
+	third.Run("mirror promote dr --execute")
+	third.Produce("orders", "d")
 	third.wantRecords("orders", "0:a 1:b 2:c 3:d")
 }
 
 func TestSlipsAreRefusedWithTheirCause(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a")
-	from := " --source " + source.addr
+	from := " --source " + source.Addr
 	for line, cause := range map[string]string{
 		"mirror create --topics .*" + from:                                               "name of the mirror is missing",
 		"mirror create a.b --topics .*" + from:                                           "letters, digits",
@@ -268,7 +269,7 @@ func TestSlipsAreRefusedWithTheirCause(t *testing.T) {
 		"mirror create two --topics .* --rate fast" + from:                               "not a rate",
 		"mirror create two --topics .* --source-config missing" + from:                   "missing",
 		"mirror create two --topics .* --source nowhere":                                 "nowhere",
-		"mirror create two --topics .* --source " + target.addr:                          "this cluster itself",
+		"mirror create two --topics .* --source " + target.Addr:                          "this cluster itself",
 		fmt.Sprint("mirror create two --topics .* --source localhost:", kit.FreePort(t)): "was not created",
 		"mirror create dr --topics other" + from:                                         "gregor mirror update",
 		"mirror update dr":                                                               "nothing to change",
@@ -281,26 +282,26 @@ func TestSlipsAreRefusedWithTheirCause(t *testing.T) {
 		"mirror status rd":                                                               "no mirror rd",
 		"mirror reverse dr --execute" + from:                                             "Send the command to the former source",
 	} {
-		if _, err := target.try(1, line, cause); err != nil {
+		if _, err := target.Try(1, line, cause); err != nil {
 			t.Error(err)
 		}
 	}
-	source.fails("mirror failover dr --execute", "must name the target")
-	source.fails("mirror reverse dr --execute --source "+target.addr, "promote the mirror there first")
-	if output := target.run("mirror status"); strings.Contains(output, "two") {
+	source.Fails("mirror failover dr --execute", "must name the target")
+	source.Fails("mirror reverse dr --execute --source "+target.Addr, "promote the mirror there first")
+	if output := target.Run("mirror status"); strings.Contains(output, "two") {
 		t.Errorf("a refused mirror exists:\n%s", output)
 	}
 	target.awaitEnd("orders", 1)
-	source.produce("orders", "b")
+	source.Produce("orders", "b")
 }
 
 func TestAMirrorThatGetsATopicDuringItsDeletionGoesOn(t *testing.T) {
 	t.Parallel()
 	source, target := start(t), start(t)
 	target.follow(source)
-	brokers := connect.Through(target.client())
+	brokers := connect.Through(target.Client())
 	copyFirstTopic := sync.OnceFunc(func() {
-		source.run("topics --create --topic orders")
+		source.Run("topics --create --topic orders")
 		target.awaitEnd("orders", 0)
 	})
 	operator := operate.Operator{Out: io.Discard, Client: func(broker int32) kmsg.Requestor {
@@ -314,34 +315,34 @@ func TestAMirrorThatGetsATopicDuringItsDeletionGoesOn(t *testing.T) {
 	if err := operator.Delete(kit.Context(t), "dr"); !errors.Is(err, kerr.PolicyViolation) {
 		t.Errorf("the deletion gives %v, want POLICY_VIOLATION", err)
 	}
-	source.run("topics --create --topic payments")
+	source.Run("topics --create --topic payments")
 	target.awaitEnd("payments", 0)
 }
 
 func TestACopyThatNoLongerMatchesIsPromotedWhole(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a")
-	target.run("mirror update dr --topics payments")
-	source.run("topics --alter --topic orders --partitions 2")
+	target.Run("mirror update dr --topics payments")
+	source.Run("topics --alter --topic orders --partitions 2")
 	source.commit("billing", "orders", 1)
-	target.run("mirror promote dr --execute", "Opened 1 topic with 2 partitions")
+	target.Run("mirror promote dr --execute", "Opened 1 topic with 2 partitions")
 	target.awaitOffset("billing", "orders", 1)
 }
 
 func TestAnEmptyPartitionIsPromotedAfterANewLeaderEpoch(t *testing.T) {
 	t.Parallel()
 	source := start(t)
-	source.run("topics --create --topic orders")
+	source.Run("topics --create --topic orders")
 	target := of(t, kit.StartCluster(t, kit.ClusterOptions{Extra: append(slices.Clone(quick), "default.replication.factor=3")}).Nodes...)
 	target.follow(source)
-	admin := target.admin()
+	admin := target.Admin()
 	leader := kit.MustGet(admin.ListTopics(kit.Context(t), "orders"))["orders"].Partitions[0].Leader
 	for _, replicas := range [][]int32{{leader, leader%3 + 1}, {leader}} {
 		target.awaitEnd("orders", 0)
 		moves := kadm.AlterPartitionAssignmentsReq{"orders": {0: replicas}}
 		kit.Must(t, kit.MustGet(admin.AlterPartitionAssignments(kit.Context(t), moves)).Error())
 	}
-	target.run("mirror promote dr --execute", "Opened 1 topic")
+	target.Run("mirror promote dr --execute", "Opened 1 topic")
 }
 
 // An operator may pause a mirror because the source is getting harmful records. The failover is
@@ -349,8 +350,8 @@ func TestAnEmptyPartitionIsPromotedAfterANewLeaderEpoch(t *testing.T) {
 func TestAFailoverDoesNotEndAPauseBeforeTheTopicsHaveStopped(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a")
-	target.run("mirror pause dr")
-	source.produce("orders", "harmful")
+	target.Run("mirror pause dr")
+	source.Produce("orders", "harmful")
 	var changes atomic.Int32
 	ctx, operator := target.interruptedAt(func(req kmsg.Request) bool {
 		return req.Key() == kmsg.IncrementalAlterConfigs.Int16() && changes.Add(1) > 1
@@ -359,6 +360,6 @@ func TestAFailoverDoesNotEndAPauseBeforeTheTopicsHaveStopped(t *testing.T) {
 		t.Fatal("the failover was not interrupted")
 	}
 	target.awaitTopic("orders", "has stopped", func(state string, _ []partition) bool { return state == "stopped" })
-	target.run("mirror failover dr --execute")
+	target.Run("mirror failover dr --execute")
 	target.wantRecords("orders", "0:a")
 }

@@ -23,12 +23,12 @@ import (
 // commits.
 func failOverInTransaction(t *testing.T, ofTarget ...string) (source, target *cluster) {
 	source, target = following(t, "a", ofTarget...)
-	producer := source.client(kgo.TransactionalID("payments"))
+	producer := source.Client(kgo.TransactionalID("payments"))
 	kit.Must(t, producer.BeginTransaction())
-	kit.Produce(t, producer, newRecord("orders", "paid"))
-	source.produce("orders", "b")
+	kit.Produce(t, producer, kit.NewRecord("orders", "paid"))
+	source.Produce("orders", "b")
 	target.awaitEnd("orders", 3)
-	target.run("mirror failover dr --execute")
+	target.Run("mirror failover dr --execute")
 	kit.Must(t, producer.EndTransaction(kit.Context(t), kgo.TryCommit))
 	source.wantRecords("orders", "0:a 1:paid 2:b")
 	return source, target
@@ -40,16 +40,16 @@ func TestAReverseSetsAsideATransactionThatOnlyTheFormerSourceHasCommitted(t *tes
 	source.commit("audit", "orders", 4)
 
 	t.Log("the target finds the transaction although it must first verify its transaction index")
-	node := target.brokers[0]
+	node := target.Brokers[0]
 	kit.Must(t, node.Stop())
 	kit.Must(t, os.Remove(filepath.Join(node.Dir, "orders-0", "gregor-txn-checksums")))
 	node.Restart(t)
-	source.await("mirror reverse dr --source " + target.addr)
+	source.Await("mirror reverse dr --source " + target.Addr)
 
-	source.run("mirror reverse dr --execute --source "+target.addr,
+	source.Run("mirror reverse dr --execute --source "+target.Addr,
 		"orders-0: 3 records from offset 1 on", "that were open at offset 3", "Set 3 records aside")
 	source.awaitOffset("audit", "orders", 1)
-	target.produce("orders", "c")
+	target.Produce("orders", "c")
 	source.wantRecords("orders", "0:a 2:b 4:c")
 }
 
@@ -63,12 +63,12 @@ func eagerlyTiered(store string) []string {
 
 // tierBeyond writes to orders until its records up to an offset are only in the store.
 func (c *cluster) tierBeyond(offset int) {
-	c.t.Helper()
-	c.run("configs --alter --topic orders --add-config remote.storage.enable=true,local.retention.ms=1,segment.ms=1")
-	kit.Eventually(c.t, func() error {
-		c.produce("orders", "more")
+	c.T.Helper()
+	c.Run("configs --alter --topic orders --add-config remote.storage.enable=true,local.retention.ms=1,segment.ms=1")
+	kit.Eventually(c.T, func() error {
+		c.Produce("orders", "more")
 		var localStart int
-		output := c.run("get-offsets --topic orders --time earliest-local")
+		output := c.Run("get-offsets --topic orders --time earliest-local")
 		if _, err := fmt.Sscanf(output, "orders:0:%d", &localStart); err != nil || localStart <= offset {
 			return fmt.Errorf("offset %d is still on the disk: %s", offset, output)
 		}
@@ -81,18 +81,18 @@ func TestAReverseFindsAnAbortedTransactionInTieredStorage(t *testing.T) {
 	source, target := failOverInTransaction(t, eagerlyTiered(t.TempDir())...)
 	const abortMarker = 3
 	target.tierBeyond(abortMarker)
-	source.run("mirror reverse dr --source "+target.addr, "orders-0: 3 records from offset 1 on")
+	source.Run("mirror reverse dr --source "+target.Addr, "orders-0: 3 records from offset 1 on")
 }
 
 func TestAFailoverMovesBackAGroupThatTheNewCopyHasNotReached(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a b c")
-	target.run("mirror failover dr --execute")
-	source.run("mirror reverse dr --execute --source " + target.addr)
+	target.Run("mirror failover dr --execute")
+	source.Run("mirror reverse dr --execute --source " + target.Addr)
 	// This is the state of a partition that a reverse has emptied, and that has not caught up yet.
 	source.commit("audit", "orders", 10)
 	source.commit("billing", "orders", 2)
-	source.run("mirror failover dr --execute")
+	source.Run("mirror failover dr --execute")
 	source.awaitOffset("audit", "orders", 3)
 	source.awaitOffset("billing", "orders", 2)
 }
@@ -100,16 +100,16 @@ func TestAFailoverMovesBackAGroupThatTheNewCopyHasNotReached(t *testing.T) {
 func TestAnOldOffsetThatMovesToTheTrashDoesNotCountAsAUseOfItsGroup(t *testing.T) {
 	t.Parallel()
 	source, target := start(t, "deleted.topic.retention.ms=3600000"), start(t)
-	source.run("topics --create --topic orders")
-	source.run("topics --create --topic payments")
-	source.produce("orders", "a b c")
+	source.Run("topics --create --topic orders")
+	source.Run("topics --create --topic payments")
+	source.Produce("orders", "a b c")
 	target.follow(source)
 	target.awaitEnd("orders", 3)
-	target.run("mirror failover dr --execute")
+	target.Run("mirror failover dr --execute")
 	source.commit("audit", "payments", 0)
-	source.run("mirror reverse dr --execute --source " + target.addr)
-	source.run("topics --delete --topic payments")
-	source.await("trash list", "payments")
+	source.Run("mirror reverse dr --execute --source " + target.Addr)
+	source.Run("topics --delete --topic payments")
+	source.Await("trash list", "payments")
 	target.commit("audit", "orders", 2)
 	source.awaitOffset("audit", "orders", 2)
 }
@@ -122,9 +122,9 @@ func (c *cluster) interruptedAtGroups() (context.Context, *operate.Operator) {
 
 // interruptedAt returns an operator whose command ends before the first request that isLast picks.
 func (c *cluster) interruptedAt(isLast func(kmsg.Request) bool) (context.Context, *operate.Operator) {
-	ctx, interrupt := context.WithCancel(kit.Context(c.t))
-	c.t.Cleanup(interrupt)
-	brokers := connect.Through(c.client())
+	ctx, interrupt := context.WithCancel(kit.Context(c.T))
+	c.T.Cleanup(interrupt)
+	brokers := connect.Through(c.Client())
 	return ctx, &operate.Operator{Out: io.Discard, Client: func(broker int32) kmsg.Requestor {
 		return request.Func(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 			if isLast(req) {
@@ -142,11 +142,11 @@ func (c *cluster) interruptedAt(isLast func(kmsg.Request) bool) (context.Context
 // copied there.
 func interruptReverse(t *testing.T) (source, target *cluster) {
 	source, target = following(t, "a")
-	target.run("mirror failover dr --execute")
-	source.produce("orders", "lost")
+	target.Run("mirror failover dr --execute")
+	source.Produce("orders", "lost")
 	source.commit("audit", "orders", 2)
 	ctx, operator := source.interruptedAtGroups()
-	if operator.Reverse(ctx, metadata.Mirror{Name: "dr", Source: target.addr}, true) == nil {
+	if operator.Reverse(ctx, metadata.Mirror{Name: "dr", Source: target.Addr}, true) == nil {
 		t.Fatal("the reverse was not interrupted")
 	}
 	return source, target
@@ -155,9 +155,9 @@ func interruptReverse(t *testing.T) (source, target *cluster) {
 func TestAnInterruptedReverseCannotBeResumed(t *testing.T) {
 	t.Parallel()
 	source, target := interruptReverse(t)
-	source.fails("mirror resume dr", "the reverse of topic orders was interrupted. Repeat gregor mirror reverse")
-	source.fails("mirror promote dr --execute", "the reverse of topic orders was interrupted")
-	source.run("mirror reverse dr --execute --source " + target.addr)
+	source.Fails("mirror resume dr", "the reverse of topic orders was interrupted. Repeat gregor mirror reverse")
+	source.Fails("mirror promote dr --execute", "the reverse of topic orders was interrupted")
+	source.Run("mirror reverse dr --execute --source " + target.Addr)
 	source.awaitOffset("audit", "orders", 1)
 }
 
@@ -168,18 +168,18 @@ func TestAnInterruptedReverseCannotBeResumedAfterAnInterruptedFailover(t *testin
 	if operator.Failover(ctx, operate.Takeover{Mirror: "dr", Execute: true}) == nil {
 		t.Fatal("the failover was not interrupted")
 	}
-	source.fails("mirror resume dr", "the reverse of topic orders was interrupted", "finish with gregor mirror failover")
-	source.fails("mirror reverse dr --execute --source "+target.addr, "has stopped topic orders here", "finish that command first")
-	source.run("mirror failover dr --execute")
+	source.Fails("mirror resume dr", "the reverse of topic orders was interrupted", "finish with gregor mirror failover")
+	source.Fails("mirror reverse dr --execute --source "+target.Addr, "has stopped topic orders here", "finish that command first")
+	source.Run("mirror failover dr --execute")
 	source.awaitOffset("audit", "orders", 1)
 }
 
 // roundTrip returns two clusters after a failover and a fail back. The standby does not follow yet.
 func roundTrip(t *testing.T) (main, standby *cluster) {
 	main, standby = following(t, "a")
-	standby.run("mirror failover dr --execute")
-	main.run("mirror reverse dr --execute --source " + standby.addr)
-	main.run("mirror promote dr --execute")
+	standby.Run("mirror failover dr --execute")
+	main.Run("mirror reverse dr --execute --source " + standby.Addr)
+	main.Run("mirror promote dr --execute")
 	return main, standby
 }
 
@@ -187,22 +187,22 @@ func roundTrip(t *testing.T) (main, standby *cluster) {
 func TestAReverseInTheWrongDirectionIsRefused(t *testing.T) {
 	t.Parallel()
 	main, standby := roundTrip(t)
-	main.produce("orders", "live")
-	main.fails("mirror reverse dr --execute --source "+standby.addr, "Swap --bootstrap-server and --source")
-	main.produce("orders", "on")
-	standby.run("mirror reverse dr --execute --source " + main.addr)
+	main.Produce("orders", "live")
+	main.Fails("mirror reverse dr --execute --source "+standby.Addr, "Swap --bootstrap-server and --source")
+	main.Produce("orders", "on")
+	standby.Run("mirror reverse dr --execute --source " + main.Addr)
 	standby.wantRecords("orders", "0:a 1:live 2:on")
 }
 
 // readShared reads the topic orders in the share group queue, until it has got the value last. It
 // releases the value held, and accepts all others.
 func (c *cluster) readShared(held, last string) (values []string) {
-	c.t.Helper()
-	consumer := c.client(kgo.ShareGroup("queue"), kgo.ConsumeTopics("orders"))
+	c.T.Helper()
+	consumer := c.Client(kgo.ShareGroup("queue"), kgo.ConsumeTopics("orders"))
 	defer consumer.Close()
-	ctx := kit.Context(c.t)
+	ctx := kit.Context(c.T)
 	for !slices.Contains(values, last) {
-		kit.Must(c.t, ctx.Err())
+		kit.Must(c.T, ctx.Err())
 		for _, r := range consumer.PollFetches(ctx).Records() {
 			values = append(values, string(r.Value))
 			if string(r.Value) == held {
@@ -212,7 +212,7 @@ func (c *cluster) readShared(held, last string) (values []string) {
 			}
 		}
 	}
-	kit.Must(c.t, consumer.FlushAcks(ctx))
+	kit.Must(c.T, consumer.FlushAcks(ctx))
 	return values
 }
 
@@ -220,13 +220,13 @@ func (c *cluster) readShared(held, last string) (values []string) {
 func TestAShareGroupGetsTheRecordsThatReplaceAcknowledgedOnes(t *testing.T) {
 	t.Parallel()
 	main, standby := following(t, "held")
-	standby.run("mirror failover dr --execute")
-	main.produce("orders", "lost")
-	main.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	standby.Run("mirror failover dr --execute")
+	main.Produce("orders", "lost")
+	main.Run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
 	main.readShared("held", "lost")
-	standby.produce("orders", "new last")
-	main.run("mirror reverse dr --execute --source " + standby.addr)
-	main.run("mirror promote dr --execute")
+	standby.Produce("orders", "new last")
+	main.Run("mirror reverse dr --execute --source " + standby.Addr)
+	main.Run("mirror promote dr --execute")
 	if got, want := main.readShared("", "last"), []string{"held", "new", "last"}; !slices.Equal(got, want) {
 		t.Errorf("the share group gets %q, want %q", got, want)
 	}
@@ -237,42 +237,42 @@ func TestAShareGroupGetsTheRecordsThatReplaceAcknowledgedOnes(t *testing.T) {
 func TestAReverseSaysThatItCannotCountTheLostRecords(t *testing.T) {
 	t.Parallel()
 	main, standby := following(t, "a")
-	standby.run("mirror failover dr --execute")
-	main.produce("orders", "lost")
-	standby.produce("orders", "b c d")
-	standby.deleteBelow("orders", 3)
-	main.run("mirror reverse dr --source "+standby.addr, "That count may be too low", "took over partition orders-0")
+	standby.Run("mirror failover dr --execute")
+	main.Produce("orders", "lost")
+	standby.Produce("orders", "b c d")
+	standby.DeleteBelow("orders", 3)
+	main.Run("mirror reverse dr --source "+standby.Addr, "That count may be too low", "took over partition orders-0")
 }
 
 func TestAShareGroupThatKeepsReadingAfterAReverseIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	main, standby := following(t, "a")
-	main.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
-	consumer := main.client(kgo.ShareGroup("queue"), kgo.ConsumeTopics("orders"))
+	main.Run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	consumer := main.Client(kgo.ShareGroup("queue"), kgo.ConsumeTopics("orders"))
 	kit.Must(t, consumer.PollFetches(kit.Context(t)).Err())
-	standby.await("share-groups --describe --offsets --group queue", "orders")
-	standby.run("mirror failover dr --execute")
-	main.run("mirror reverse dr --execute --source " + standby.addr)
+	standby.Await("share-groups --describe --offsets --group queue", "orders")
+	standby.Run("mirror failover dr --execute")
+	main.Run("mirror reverse dr --execute --source " + standby.Addr)
 	consumer.Close()
-	main.await("share-groups --describe --state --group queue", "Empty")
+	main.Await("share-groups --describe --state --group queue", "Empty")
 
-	standby.produce("orders", "b c")
-	standby.await("share-groups --reset-offsets --to-latest --execute --topic orders --group queue")
-	main.run("mirror promote dr --execute", "The offsets of group queue are not copied")
+	standby.Produce("orders", "b c")
+	standby.Await("share-groups --reset-offsets --to-latest --execute --topic orders --group queue")
+	main.Run("mirror promote dr --execute", "The offsets of group queue are not copied")
 }
 
 func TestAShareGroupFromBeforeAReverseFollowsAgain(t *testing.T) {
 	t.Parallel()
 	main, standby := following(t, "a")
-	main.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	main.Run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
 	main.readShared("", "a")
-	main.await("share-groups --describe --state --group queue", "Empty")
-	standby.run("mirror failover dr --execute")
-	main.run("mirror reverse dr --execute --source " + standby.addr)
-	standby.produce("orders", "b c")
-	standby.await("share-groups --reset-offsets --to-latest --execute --topic orders --group queue")
-	main.run("mirror promote dr --execute")
-	main.produce("orders", "d")
+	main.Await("share-groups --describe --state --group queue", "Empty")
+	standby.Run("mirror failover dr --execute")
+	main.Run("mirror reverse dr --execute --source " + standby.Addr)
+	standby.Produce("orders", "b c")
+	standby.Await("share-groups --reset-offsets --to-latest --execute --topic orders --group queue")
+	main.Run("mirror promote dr --execute")
+	main.Produce("orders", "d")
 	if got, want := main.readShared("", "d"), []string{"d"}; !slices.Equal(got, want) {
 		t.Errorf("the share group gets %q, want %q", got, want)
 	}

@@ -38,7 +38,8 @@ func startSecured(t *testing.T, settings ...string) (admin, alice *cluster) {
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users=User:ANONYMOUS",
 	}, settings...)}))
-	return admin, &cluster{t: t, addr: fmt.Sprint("localhost:", secured), login: []string{"--command-config", loginFile(t, password)}}
+	login := []string{"--command-config", loginFile(t, password)}
+	return admin, &cluster{kit.Fixture{T: t, Addr: fmt.Sprint("localhost:", secured), Login: login}}
 }
 
 func loginFile(t *testing.T, password string) string {
@@ -50,29 +51,29 @@ func loginFile(t *testing.T, password string) string {
 }
 
 func (c *cluster) grant(what string) {
-	c.t.Helper()
-	c.run("acls --add --allow-principal User:alice " + what)
+	c.T.Helper()
+	c.Run("acls --add --allow-principal User:alice " + what)
 }
 
 func TestEachCommandNeedsItsPermissionOnTheTarget(t *testing.T) {
 	t.Parallel()
 	source := start(t)
-	source.run("topics --create --topic orders")
+	source.Run("topics --create --topic orders")
 	admin, alice := startSecured(t)
 	admin.follow(source)
-	alice.fails("mirror status", "needs DescribeConfigs on the cluster")
+	alice.Fails("mirror status", "needs DescribeConfigs on the cluster")
 	admin.grant("--cluster --operation DescribeConfigs --operation AlterConfigs --operation Create")
 	admin.grant("--topic * --operation All")
-	alice.await("mirror status", "orders")
+	alice.Await("mirror status", "orders")
 	for _, line := range []string{
-		"create two --topics .* --source " + source.addr, "update dr --rate 1MB", "pause dr", "promote dr --execute",
-		"failover dr --execute", "failover dr --topics orders --execute", "reverse dr --source " + source.addr, "delete dr",
+		"create two --topics .* --source " + source.Addr, "update dr --rate 1MB", "pause dr", "promote dr --execute",
+		"failover dr --execute", "failover dr --topics orders --execute", "reverse dr --source " + source.Addr, "delete dr",
 	} {
-		alice.fails("mirror "+line, "needs Alter")
+		alice.Fails("mirror "+line, "needs Alter")
 	}
 
 	t.Log("all permissions on a topic do not open it")
-	client := kadm.NewClient(alice.client(kgo.SASL(plain.Auth{User: "alice", Pass: password}.AsMechanism())))
+	client := kadm.NewClient(alice.Client(kgo.SASL(plain.Auth{User: "alice", Pass: password}.AsMechanism())))
 	id := kit.MustGet(client.ListTopics(kit.Context(t), "orders"))["orders"].ID
 	stop := metadata.MirrorChange{Step: metadata.StepStop, Mirror: "dr", TopicID: metadata.TextUUID(id)}.String()
 	edits := []kadm.AlterConfig{{Name: config.MirrorKey, Value: &stop}}
@@ -87,8 +88,8 @@ func TestEachCommandNeedsItsPermissionOnTheTarget(t *testing.T) {
 	admin.awaitEnd("orders", 0)
 
 	admin.grant("--cluster --operation Alter")
-	alice.await("mirror promote dr --execute", "Opened 1 topic")
-	alice.run("mirror delete dr")
+	alice.Await("mirror promote dr --execute", "Opened 1 topic")
+	alice.Run("mirror delete dr")
 }
 
 func TestTheLoginForTheSourceStaysSecretAndCanChange(t *testing.T) {
@@ -96,38 +97,38 @@ func TestTheLoginForTheSourceStaysSecretAndCanChange(t *testing.T) {
 	audit := filepath.Join(t.TempDir(), "audit.log")
 	source, asAlice := startSecured(t)
 	target := start(t, "audit.log.file="+audit)
-	source.run("topics --create --topic orders")
-	source.produce("orders", "a")
+	source.Run("topics --create --topic orders")
+	source.Produce("orders", "a")
 	source.grant("--topic orders --operation Read --operation DescribeConfigs")
-	create := "mirror create dr --topics orders --source " + asAlice.addr + " --source-config "
-	target.fails(create+loginFile(t, "wrong"), "password")
-	shown := target.run(create + loginFile(t, password))
+	create := "mirror create dr --topics orders --source " + asAlice.Addr + " --source-config "
+	target.Fails(create+loginFile(t, "wrong"), "password")
+	shown := target.Run(create + loginFile(t, password))
 	target.awaitEnd("orders", 1)
 
 	t.Log("a wrong password does not replace one that works")
-	target.fails("mirror update dr --source-config "+loginFile(t, "wrong"), "was not changed")
-	shown += target.run("mirror update dr --rate 1MB --topics order[s]")
+	target.Fails("mirror update dr --source-config "+loginFile(t, "wrong"), "was not changed")
+	shown += target.Run("mirror update dr --rate 1MB --topics order[s]")
 
 	t.Log("the stored login does not go to another address")
 	_, elsewhere := startSecured(t)
-	target.fails("mirror update dr --source "+elsewhere.addr, "--source-config")
-	target.fails("configs --alter --entity-type brokers --entity-default --add-config gregor.mirror.dr.source="+elsewhere.addr,
+	target.Fails("mirror update dr --source "+elsewhere.Addr, "--source-config")
+	target.Fails("configs --alter --entity-type brokers --entity-default --add-config gregor.mirror.dr.source="+elsewhere.Addr,
 		"--source-config")
 
-	target.brokers[0].Kill()
-	shown += target.brokers[0].Log()
-	target.brokers[0].Restart(t)
-	source.produce("orders", "b")
+	target.Brokers[0].Kill()
+	shown += target.Brokers[0].Log()
+	target.Brokers[0].Restart(t)
+	source.Produce("orders", "b")
 	target.awaitEnd("orders", 2)
-	shown += target.run("mirror status --json")
-	shown += target.run("configs --describe --all --entity-type brokers --entity-name 1")
-	shown += target.run("configs --describe --entity-type brokers --entity-default")
-	shown += target.run("configs --describe --all --topic orders")
-	shown += target.run("mirror failover dr --execute")
+	shown += target.Run("mirror status --json")
+	shown += target.Run("configs --describe --all --entity-type brokers --entity-name 1")
+	shown += target.Run("configs --describe --entity-type brokers --entity-default")
+	shown += target.Run("configs --describe --all --topic orders")
+	shown += target.Run("mirror failover dr --execute")
 
 	events := func() string { return string(kit.MustGet(os.ReadFile(audit))) }
-	kit.AwaitText(t, events, "gregor.mirror.dr.state", "ended", "gregor.mirror.dr.rate", `\"open\"`, `"question":"probe"`, elsewhere.addr)
-	shown += events() + target.brokers[0].Log()
+	kit.AwaitText(t, events, "gregor.mirror.dr.state", "ended", "gregor.mirror.dr.rate", `\"open\"`, `"question":"probe"`, elsewhere.Addr)
+	shown += events() + target.Brokers[0].Log()
 	// The settings have the login as JSON in base64, which begins with these letters.
 	for _, secret := range []string{password, "eyJzYXNs"} {
 		if strings.Contains(shown, secret) {
@@ -141,16 +142,16 @@ func TestThePasswordCanStayInAFileOfTheBrokers(t *testing.T) {
 	secrets := filepath.Join(t.TempDir(), "secrets")
 	kit.Must(t, os.WriteFile(secrets, []byte("source="+password+"\n"), 0o600))
 	source, asAlice := startSecured(t)
-	source.run("topics --create --topic orders")
-	source.produce("orders", "a")
+	source.Run("topics --create --topic orders")
+	source.Produce("orders", "a")
 	source.grant("--topic orders --operation Read --operation DescribeConfigs")
 	target := start(t, "config.providers=file", "config.providers.file.param.allowed.paths="+secrets,
 		"config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider")
-	create := "mirror create dr --topics orders --source " + asAlice.addr + " --source-config "
+	create := "mirror create dr --topics orders --source " + asAlice.Addr + " --source-config "
 	elsewhere := filepath.Join(t.TempDir(), "secrets")
 	kit.Must(t, os.WriteFile(elsewhere, []byte("source="+password+"\n"), 0o600))
-	target.fails(create+loginFile(t, "${file:"+elsewhere+":source}"), "cannot resolve")
-	target.run(create + loginFile(t, "${file:"+secrets+":source}"))
+	target.Fails(create+loginFile(t, "${file:"+elsewhere+":source}"), "cannot resolve")
+	target.Run(create + loginFile(t, "${file:"+secrets+":source}"))
 	target.awaitEnd("orders", 1)
 }
 
@@ -160,16 +161,16 @@ func TestATopicThatTakesTheNameOfACopyDoesNotGetItsACLs(t *testing.T) {
 	// With too few brokers for a copy, the denials are here long before their topic.
 	target, _ := startSecured(t, "default.replication.factor=2")
 	target.follow(source)
-	target.run("acls --add --allow-principal User:bob --topic orders --operation Write")
+	target.Run("acls --add --allow-principal User:bob --topic orders --operation Write")
 	source.grant("--topic ord --resource-pattern-type prefixed --operation Read")
-	source.run("acls --add --deny-principal User:carol --topic orders --operation Read")
-	source.run("topics --create --topic orders")
-	target.await("acls --list --topic orders", "User:carol")
-	target.await("mirror status", "topic orders cannot be created here")
+	source.Run("acls --add --deny-principal User:carol --topic orders --operation Read")
+	source.Run("topics --create --topic orders")
+	target.Await("acls --list --topic orders", "User:carol")
+	target.Await("mirror status", "topic orders cannot be created here")
 
-	target.run("mirror update dr --topics payments")
-	target.run("topics --create --topic orders --replication-factor 1")
-	if listed := target.run("acls --list --topic orders", "User:bob"); strings.Contains(listed, "User:alice") {
+	target.Run("mirror update dr --topics payments")
+	target.Run("topics --create --topic orders --replication-factor 1")
+	if listed := target.Run("acls --list --topic orders", "User:bob"); strings.Contains(listed, "User:alice") {
 		t.Errorf("the source's reader may read a topic of the target:\n%s", listed)
 	}
 }
@@ -178,18 +179,18 @@ func TestCopiedACLsGoWithTheirTopicUnlessAnOperatorHasAddedThem(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
 	target, _ := startSecured(t)
-	source.run("topics --create --topic orders")
+	source.Run("topics --create --topic orders")
 	source.grant("--topic * --operation Read --operation Write")
 	target.follow(source)
-	target.await("acls --list --topic orders", "READ", "WRITE")
+	target.Await("acls --list --topic orders", "READ", "WRITE")
 	// The tool would not send an ACL that exists.
 	own := kadm.NewACLs().Allow("User:alice").AllowHosts("*").Topics("orders").Operations(kadm.OpWrite)
-	kit.Must(t, kit.MustGet(target.admin().CreateACLs(kit.Context(t), own.ResourcePatternType(kadm.ACLPatternLiteral)))[0].Err)
+	kit.Must(t, kit.MustGet(target.Admin().CreateACLs(kit.Context(t), own.ResourcePatternType(kadm.ACLPatternLiteral)))[0].Err)
 
-	target.run("mirror pause dr")
-	target.run("topics --delete --topic orders")
+	target.Run("mirror pause dr")
+	target.Run("topics --delete --topic orders")
 	kit.Eventually(t, func() error {
-		if listed := target.run("acls --list --topic orders", "WRITE"); strings.Contains(listed, "READ") {
+		if listed := target.Run("acls --list --topic orders", "WRITE"); strings.Contains(listed, "READ") {
 			return fmt.Errorf("the copied ACL has outlived its topic:\n%s", listed)
 		}
 		return nil
@@ -200,23 +201,23 @@ func TestTheACLsOfAnOpenTopicOutliveIt(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
 	target, _ := startSecured(t)
-	source.run("topics --create --topic orders")
+	source.Run("topics --create --topic orders")
 	source.grant("--topic orders --operation Write")
 	target.follow(source)
-	target.run("mirror failover dr --topics orders --execute")
-	target.run("mirror update dr --topics payments")
-	target.run("topics --delete --topic orders")
-	target.run("mirror create dr --topics payments --groups .* --source " + source.addr) // That waits for a round.
-	target.run("acls --list --topic orders", "User:alice")
+	target.Run("mirror failover dr --topics orders --execute")
+	target.Run("mirror update dr --topics payments")
+	target.Run("topics --delete --topic orders")
+	target.Run("mirror create dr --topics payments --groups .* --source " + source.Addr) // That waits for a round.
+	target.Run("acls --list --topic orders", "User:alice")
 }
 
 func TestARestoreSaysThatACopyHasLostItsPermissions(t *testing.T) {
 	t.Parallel()
 	_, target := following(t, "a", "deleted.topic.retention.ms=3600000")
-	target.run("mirror pause dr")
-	target.run("topics --delete --topic orders")
-	target.await("trash restore orders")
-	target.run("trash restore orders --execute", "copied permissions")
+	target.Run("mirror pause dr")
+	target.Run("topics --delete --topic orders")
+	target.Await("trash restore orders")
+	target.Run("trash restore orders --execute", "copied permissions")
 }
 
 func TestANewCopyIsNeverOpenToEverybody(t *testing.T) {
@@ -225,13 +226,13 @@ func TestANewCopyIsNeverOpenToEverybody(t *testing.T) {
 	target, _ := startSecured(t, "default.replication.factor=2", opensUnguardedTopics)
 	target.follow(source)
 	source.grant("--topic orders --operation Read")
-	source.run("topics --create --topic orders")
-	target.await("acls --list --topic orders", "DENY")
+	source.Run("topics --create --topic orders")
+	target.Await("acls --list --topic orders", "DENY")
 
 	t.Log("the placeholder goes as soon as the copy exists")
 	other, _ := startSecured(t, opensUnguardedTopics)
 	other.follow(source)
-	if listed := other.run("acls --list --topic orders", "User:alice"); strings.Contains(listed, "DENY") {
+	if listed := other.Run("acls --list --topic orders", "User:alice"); strings.Contains(listed, "DENY") {
 		t.Errorf("the copy has more than the source's ACL:\n%s", listed)
 	}
 }
@@ -244,28 +245,28 @@ func followGuardedTopic(t *testing.T, settings ...string) (target, alice *cluste
 	source, _ := startSecured(t)
 	target, alice = startSecured(t, append(settings, opensUnguardedTopics)...)
 	target.follow(source)
-	source.run("acls --add --allow-principal User:bob --topic orders --operation Read")
-	source.run("topics --create --topic orders")
+	source.Run("acls --add --allow-principal User:bob --topic orders --operation Read")
+	source.Run("topics --create --topic orders")
 	return target, alice
 }
 
 func TestACopyFromTheTrashIsNotOpenToEverybody(t *testing.T) {
 	t.Parallel()
 	target, alice := followGuardedTopic(t, "deleted.topic.retention.ms=3600000")
-	target.await("acls --list --topic orders", "User:bob")
-	target.run("mirror pause dr")
-	target.run("topics --delete --topic orders")
-	target.await("trash restore orders")
-	target.run("trash restore orders --execute")
-	target.run("topics --list", "orders")
-	if listed := alice.run("topics --list"); strings.Contains(listed, "orders") {
+	target.Await("acls --list --topic orders", "User:bob")
+	target.Run("mirror pause dr")
+	target.Run("topics --delete --topic orders")
+	target.Await("trash restore orders")
+	target.Run("trash restore orders --execute")
+	target.Run("topics --list", "orders")
+	if listed := alice.Run("topics --list"); strings.Contains(listed, "orders") {
 		t.Errorf("alice may use the restored copy:\n%s", listed)
 	}
 
 	t.Log("the permissions come back from the source, and the placeholder goes")
-	target.run("mirror resume dr")
+	target.Run("mirror resume dr")
 	kit.Eventually(t, func() error {
-		if listed := target.run("acls --list --topic orders"); !strings.Contains(listed, "User:bob") || strings.Contains(listed, "DENY") {
+		if listed := target.Run("acls --list --topic orders"); !strings.Contains(listed, "User:bob") || strings.Contains(listed, "DENY") {
 			return fmt.Errorf("the copy does not have just the source's ACL:\n%s", listed)
 		}
 		return nil
@@ -275,31 +276,31 @@ func TestACopyFromTheTrashIsNotOpenToEverybody(t *testing.T) {
 func TestThePlaceholderDoesNotCloseATopicOfTheTargetsOwn(t *testing.T) {
 	t.Parallel()
 	target, alice := followGuardedTopic(t, "default.replication.factor=2") // The copy never comes.
-	target.await("acls --list --topic orders", "DENY")
-	target.run("mirror update dr --topics payments")
-	target.run("topics --create --topic orders --replication-factor 1")
-	alice.await("topics --list", "orders")
+	target.Await("acls --list --topic orders", "DENY")
+	target.Run("mirror update dr --topics payments")
+	target.Run("topics --create --topic orders --replication-factor 1")
+	alice.Await("topics --list", "orders")
 }
 
 // deleteForRestore deletes the topic orders, and returns the command that restores it by its id.
 func (c *cluster) deleteForRestore() string {
-	id := regexp.MustCompile(`TopicId: (\S+)`).FindStringSubmatch(c.run("topics --describe --topic orders"))[1]
-	c.run("topics --delete --topic orders")
-	c.await("trash restore --id=" + id)
+	id := regexp.MustCompile(`TopicId: (\S+)`).FindStringSubmatch(c.Run("topics --describe --topic orders"))[1]
+	c.Run("topics --delete --topic orders")
+	c.Await("trash restore --id=" + id)
 	return "trash restore --execute --id=" + id
 }
 
 func TestACopyFromTheTrashIsClosedIfItsNameWasUsedMeanwhile(t *testing.T) {
 	t.Parallel()
 	target, alice := followGuardedTopic(t, "deleted.topic.retention.ms=3600000")
-	target.await("acls --list --topic orders", "User:bob")
-	target.run("mirror pause dr")
+	target.Await("acls --list --topic orders", "User:bob")
+	target.Run("mirror pause dr")
 	restore := target.deleteForRestore()
-	alice.run("topics --create --topic orders")
-	alice.run("topics --delete --topic orders")
-	target.run(restore)
-	target.run("topics --list", "orders")
-	if listed := alice.run("topics --list"); strings.Contains(listed, "orders") {
+	alice.Run("topics --create --topic orders")
+	alice.Run("topics --delete --topic orders")
+	target.Run(restore)
+	target.Run("topics --list", "orders")
+	if listed := alice.Run("topics --list"); strings.Contains(listed, "orders") {
 		t.Errorf("alice may use the restored copy:\n%s", listed)
 	}
 }
@@ -308,37 +309,37 @@ func TestThePlaceholderDoesNotCloseARestoredTopicOfTheTargetsOwn(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
 	target, alice := startSecured(t, "deleted.topic.retention.ms=3600000", "default.replication.factor=2", opensUnguardedTopics)
-	target.run("topics --create --topic orders --replication-factor 1")
+	target.Run("topics --create --topic orders --replication-factor 1")
 	restore := target.deleteForRestore()
 	target.follow(source)
-	source.run("acls --add --allow-principal User:bob --topic orders --operation Read")
-	source.run("topics --create --topic orders")
-	target.await("acls --list --topic orders", "DENY")
-	target.run("mirror update dr --topics payments")
-	target.run(restore)
-	alice.await("topics --list", "orders")
+	source.Run("acls --add --allow-principal User:bob --topic orders --operation Read")
+	source.Run("topics --create --topic orders")
+	target.Await("acls --list --topic orders", "DENY")
+	target.Run("mirror update dr --topics payments")
+	target.Run(restore)
+	alice.Await("topics --list", "orders")
 }
 
 func TestTheRestoredCopyOfAnOpenSourceOpensAgain(t *testing.T) {
 	t.Parallel()
 	source := start(t)
 	target, alice := startSecured(t, "deleted.topic.retention.ms=3600000", opensUnguardedTopics)
-	source.run("topics --create --topic orders")
+	source.Run("topics --create --topic orders")
 	target.follow(source)
-	target.run("mirror pause dr")
-	target.run(target.deleteForRestore())
-	target.run("mirror resume dr")
-	alice.await("topics --list", "orders")
+	target.Run("mirror pause dr")
+	target.Run(target.deleteForRestore())
+	target.Run("mirror resume dr")
+	alice.Await("topics --list", "orders")
 }
 
 func TestCreateWarnsThatACopyWithoutACLsIsOpen(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
 	target, _ := startSecured(t, opensUnguardedTopics)
-	target.run("mirror create dr --topics .* --source "+source.addr, "everybody can use a copy that has no ACL")
+	target.Run("mirror create dr --topics .* --source "+source.Addr, "everybody can use a copy that has no ACL")
 
 	t.Log("a source without an authorizer is open too")
-	if said := target.run("mirror create other --topics x --source " + start(t).addr); strings.Contains(said, "everybody") {
+	if said := target.Run("mirror create other --topics x --source " + start(t).Addr); strings.Contains(said, "everybody") {
 		t.Errorf("the command warns without a reason:\n%s", said)
 	}
 }
@@ -349,15 +350,15 @@ func TestAnIdleReaderOfACopyDoesNotGetTheACLsOfTheSource(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
 	target, _ := startSecured(t)
-	source.run("topics --create --topic orders")
+	source.Run("topics --create --topic orders")
 	source.commit("billing", "orders", 0)
 	target.follow(source)
 	target.awaitOffset("billing", "orders", 0)
 	target.commit("analytics", "orders", 0)
 	source.grant("--operation Read --group analytics --group billing")
-	target.await("mirror status", "The ACLs of group analytics differ from the source's")
-	target.await("acls --list", "billing")
-	if listed := target.run("acls --list"); strings.Contains(listed, "analytics") {
+	target.Await("mirror status", "The ACLs of group analytics differ from the source's")
+	target.Await("acls --list", "billing")
+	if listed := target.Run("acls --list"); strings.Contains(listed, "analytics") {
 		t.Errorf("the target's own group has got an ACL of the source:\n%s", listed)
 	}
 }
@@ -368,28 +369,28 @@ func TestAnIdleShareGroupThatReadsACopyIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
 	target, _ := startSecured(t)
-	source.run("topics --create --topic orders")
-	source.produce("orders", "a")
+	source.Run("topics --create --topic orders")
+	source.Produce("orders", "a")
 	target.follow(source)
 	target.awaitEnd("orders", 1)
-	target.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	target.Run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
 	target.readShared("", "a")
-	target.await("share-groups --describe --state --group queue", "Empty")
-	kit.Must(t, target.brokers[0].Stop())
-	target.brokers[0].Restart(t)
+	target.Await("share-groups --describe --state --group queue", "Empty")
+	kit.Must(t, target.Brokers[0].Stop())
+	target.Brokers[0].Restart(t)
 
-	source.produce("orders", "b c")
+	source.Produce("orders", "b c")
 	target.awaitEnd("orders", 3)
 	for _, group := range []string{"queue", "copied"} {
-		source.await("share-groups --reset-offsets --to-latest --execute --topic orders --group " + group)
+		source.Await("share-groups --reset-offsets --to-latest --execute --topic orders --group " + group)
 	}
-	target.await("share-groups --describe --offsets --group copied", "orders")
+	target.Await("share-groups --describe --offsets --group copied", "orders")
 	source.grant("--operation Read --group queue --group copied")
-	target.await("acls --list", "copied")
-	if listed := target.run("acls --list"); strings.Contains(listed, "queue") {
+	target.Await("acls --list", "copied")
+	if listed := target.Run("acls --list"); strings.Contains(listed, "queue") {
 		t.Errorf("the target's own group has got an ACL of the source:\n%s", listed)
 	}
-	target.await("mirror status", "The ACLs of group queue differ from the source's", "The offsets of group queue are not copied")
+	target.Await("mirror status", "The ACLs of group queue differ from the source's", "The offsets of group queue are not copied")
 	if got, want := target.readShared("", "c"), []string{"b", "c"}; !slices.Equal(got, want) {
 		t.Errorf("the target's own group gets %q, want %q", got, want)
 	}
@@ -398,29 +399,29 @@ func TestAnIdleShareGroupThatReadsACopyIsLeftAlone(t *testing.T) {
 func TestAShareGroupOfAnotherTopicDoesNotGetTheOffsetsOfTheSource(t *testing.T) {
 	t.Parallel()
 	source, target := start(t), start(t)
-	source.run("topics --create --topic payments")
-	source.produce("payments", "a")
-	target.run("mirror create dr --topics payments --groups .* --source " + source.addr)
-	target.run("topics --create --topic orders")
-	target.produce("orders", "own")
-	target.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	source.Run("topics --create --topic payments")
+	source.Produce("payments", "a")
+	target.Run("mirror create dr --topics payments --groups .* --source " + source.Addr)
+	target.Run("topics --create --topic orders")
+	target.Produce("orders", "own")
+	target.Run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
 	target.readShared("", "own")
-	target.await("share-groups --describe --state --group queue", "Empty")
-	source.await("share-groups --reset-offsets --to-latest --execute --topic payments --group queue")
-	target.run("mirror promote dr --execute", "The offsets of group queue are not copied")
+	target.Await("share-groups --describe --state --group queue", "Empty")
+	source.Await("share-groups --reset-offsets --to-latest --execute --topic payments --group queue")
+	target.Run("mirror promote dr --execute", "The offsets of group queue are not copied")
 }
 
 func TestARestoreSaysHowToOpenACopyWithANewName(t *testing.T) {
 	t.Parallel()
 	_, target := following(t, "a", "deleted.topic.retention.ms=3600000")
-	target.run("topics --delete --topic orders")
-	target.await("mirror status", "orders")
+	target.Run("topics --delete --topic orders")
+	target.Await("mirror status", "orders")
 	target.awaitEnd("orders", 1)
-	target.await("trash restore orders --as old")
-	target.fails("trash restore orders --execute", "pause mirror dr")
-	target.run("trash restore orders --as old --execute", "gregor mirror failover dr --topics old")
-	target.run("mirror failover dr --topics old --execute")
-	target.produce("old", "b")
+	target.Await("trash restore orders --as old")
+	target.Fails("trash restore orders --execute", "pause mirror dr")
+	target.Run("trash restore orders --as old --execute", "gregor mirror failover dr --topics old")
+	target.Run("mirror failover dr --topics old --execute")
+	target.Produce("old", "b")
 }
 
 // The topic payments becomes a copy only after both groups have read the copy of orders.
@@ -428,28 +429,28 @@ func TestAGroupThatReadsOneCopyGetsNoOffsetsForAnother(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a")
 	target.commit("billing", "orders", 1)
-	target.run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
+	target.Run("configs --alter --entity-type groups --entity-name queue --add-config share.auto.offset.reset=earliest")
 	target.readShared("", "a")
-	target.await("share-groups --describe --state --group queue", "Empty")
-	source.run("topics --create --topic payments")
-	source.produce("payments", "b")
+	target.Await("share-groups --describe --state --group queue", "Empty")
+	source.Run("topics --create --topic payments")
+	source.Produce("payments", "b")
 	source.commit("billing", "payments", 1)
-	source.await("share-groups --reset-offsets --to-latest --execute --topic payments --group queue")
-	target.run("mirror promote dr --execute", "The offsets of groups billing, queue are not copied")
+	source.Await("share-groups --reset-offsets --to-latest --execute --topic payments --group queue")
+	target.Run("mirror promote dr --execute", "The offsets of groups billing, queue are not copied")
 }
 
 // A consumer of the source may send its last heartbeat here, after its address has changed.
 func TestAStrangersHeartbeatDoesNotStopTheOffsetsOfAShareGroup(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a")
-	source.await("share-groups --reset-offsets --to-earliest --execute --topic orders --group queue")
-	target.await("share-groups --describe --offsets --group queue", "orders")
+	source.Await("share-groups --reset-offsets --to-earliest --execute --topic orders --group queue")
+	target.Await("share-groups --describe --offsets --group queue", "orders")
 	leave := &kmsg.ShareGroupHeartbeatRequest{GroupID: "queue", MemberID: "stranger", MemberEpoch: -1}
-	if resp := kit.MustGet(leave.RequestWith(kit.Context(t), target.client().Broker(1))); resp.ErrorCode != kerr.UnknownMemberID.Code {
+	if resp := kit.MustGet(leave.RequestWith(kit.Context(t), target.Client().Broker(1))); resp.ErrorCode != kerr.UnknownMemberID.Code {
 		t.Fatalf("the heartbeat gets the error %d, want UNKNOWN_MEMBER_ID", resp.ErrorCode)
 	}
-	source.await("share-groups --reset-offsets --to-latest --execute --topic orders --group queue")
-	if output := target.run("mirror promote dr --execute"); strings.Contains(output, "not copied") {
+	source.Await("share-groups --reset-offsets --to-latest --execute --topic orders --group queue")
+	if output := target.Run("mirror promote dr --execute"); strings.Contains(output, "not copied") {
 		t.Errorf("the group counts as used:\n%s", output)
 	}
 }

@@ -68,14 +68,10 @@ func (c *cluster) add(t *testing.T, brokers int, o kit.Options) {
 // startWithOwnController starts three brokers and a separate controller. Only the brokers are
 // configured with the URL of the remote store.
 func startWithOwnController(t *testing.T, s store) *cluster {
-	c := &cluster{store: s}
-	port := kit.FreePort(t)
-	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
-	c.controller = kit.Start(t, kit.Options{Port: port, Extra: append(slices.Clone(quorum),
-		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port),
-		"auto.leader.rebalance.enable=false")})
+	controller, quorum := kit.StartController(t, "auto.leader.rebalance.enable=false")
+	c := &cluster{store: s, controller: controller}
 	for range 3 {
-		c.add(t, 3, kit.Options{Env: s.env(), Extra: append(slices.Clone(quorum), "process.roles=broker", c.store.url())})
+		c.add(t, 3, kit.Options{Env: s.env(), Extra: append(slices.Clone(quorum), c.store.url())})
 	}
 	c.awaitWhole(t)
 	return c
@@ -84,11 +80,8 @@ func startWithOwnController(t *testing.T, s store) *cluster {
 // startBrokerAndController starts one broker and a separate controller. A test can then wipe the
 // broker's disk without losing the cluster metadata.
 func startBrokerAndController(t *testing.T, s store, settings ...string) *cluster {
-	port := kit.FreePort(t)
-	quorum := []string{"controller.listener.names=CONTROLLER", fmt.Sprint("controller.quorum.voters=9@localhost:", port)}
-	kit.Start(t, kit.Options{Port: port, Extra: append(slices.Clone(quorum),
-		"node.id=9", "process.roles=controller", fmt.Sprint("listeners=CONTROLLER://localhost:", port))})
-	c := startSingle(t, s, slices.Concat(quorum, settings, []string{"process.roles=broker"})...)
+	_, quorum := kit.StartController(t)
+	c := startSingle(t, s, slices.Concat(quorum, settings)...)
 	c.awaitWhole(t)
 	return c
 }
@@ -151,8 +144,7 @@ func (c *cluster) tool(t *testing.T, name string, args ...string) string {
 
 func (c *cluster) awaitWhole(t *testing.T) {
 	t.Helper()
-	admin := kadm.NewClient(c.client(t))
-	kit.Eventually(t, func() error { return kit.Whole(kit.Context(t), admin, len(c.brokers)) })
+	kit.AwaitWhole(t, kadm.NewClient(c.client(t)), len(c.brokers))
 }
 
 // alterations converts strings to config changes: "key=value" sets a key, and a bare "key" deletes

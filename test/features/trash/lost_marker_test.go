@@ -16,19 +16,19 @@ func TestNoCommitIncludesRecordsWhoseAbortMarkerIsLost(t *testing.T) {
 	// its log lacks the abort marker.
 	for name, story := range map[string]func(c *cluster, abort func()){
 		"unclean election": func(c *cluster, abort func()) {
-			c.must(c.brokers[1].Stop())
+			kit.Must(c.T, c.Brokers[1].Stop())
 			abort()
-			c.must(c.brokers[2].Stop())
-			c.brokers[1].Restart(c.t)
-			c.run("configs --alter --topic t --add-config unclean.leader.election.enable=true")
+			kit.Must(c.T, c.Brokers[2].Stop())
+			c.Brokers[1].Restart(c.T)
+			c.Run("configs --alter --topic t --add-config unclean.leader.election.enable=true")
 		},
 		"recovery": func(c *cluster, abort func()) {
-			c.must(c.brokers[1].Stop())
+			kit.Must(c.T, c.Brokers[1].Stop())
 			abort()
 			c.loseController()
-			c.must(os.RemoveAll(filepath.Join(c.brokers[2].Dir, "t-0")))
-			c.recoverAndStart("--from", c.brokers[0].Dir)
-			c.awaitWhole()
+			kit.Must(c.T, os.RemoveAll(filepath.Join(c.Brokers[2].Dir, "t-0")))
+			c.recoverAndStart("--from", c.Brokers[0].Dir)
+			c.AwaitWhole()
 		},
 		"sole replica": (*cluster).loseWritesOf,
 	} {
@@ -40,11 +40,11 @@ func TestNoCommitIncludesRecordsWhoseAbortMarkerIsLost(t *testing.T) {
 				if name == "sole replica" {
 					replicas = "2"
 				}
-				c.run("topics --create --topic __transaction_state --replica-assignment 1")
-				c.run("topics --create --topic t --replica-assignment " + replicas)
+				c.Run("topics --create --topic __transaction_state --replica-assignment 1")
+				c.Run("topics --create --topic t --replica-assignment " + replicas)
 				healthy := c.transactional(versions, "first", "t")
 				c.end(healthy, kgo.TryAbort)
-				c.must(healthy.BeginTransaction())
+				kit.Must(c.T, healthy.BeginTransaction())
 				kit.Produce(t, healthy, &kgo.Record{Topic: "t", Value: []byte("healthy")})
 				producer := c.transactional(versions, "x", "t")
 				story(c, func() {
@@ -53,7 +53,7 @@ func TestNoCommitIncludesRecordsWhoseAbortMarkerIsLost(t *testing.T) {
 						c.addToNext(producer)
 					}
 				})
-				c.must(producer.BeginTransaction())
+				kit.Must(c.T, producer.BeginTransaction())
 				kit.Produce(t, producer, &kgo.Record{Topic: "t", Value: []byte("next")})
 				c.end(producer, kgo.TryCommit)
 				c.end(healthy, kgo.TryCommit)
@@ -67,13 +67,13 @@ func TestALostMarkerIsWrittenAgainWhileItsTransactionWaitsForAnotherPartition(t 
 	t.Parallel()
 	for want, how := range map[string]kgo.TransactionEndTry{"": kgo.TryAbort, "0:x": kgo.TryCommit} {
 		c := start(t, 3, nil)
-		c.run("topics --create --topic __transaction_state --replica-assignment 1")
-		c.run("topics --create --topic t --replica-assignment 2")
-		c.run("topics --create --topic u --replica-assignment 3")
+		c.Run("topics --create --topic __transaction_state --replica-assignment 1")
+		c.Run("topics --create --topic t --replica-assignment 2")
+		c.Run("topics --create --topic u --replica-assignment 3")
 		producer := c.transactional(transactionVersions["version 1"], "x", "t", "u")
-		c.must(c.brokers[2].Stop())
+		kit.Must(c.T, c.Brokers[2].Stop())
 		c.loseWritesOf(func() {
-			c.must(producer.EndTransaction(kit.Context(t), how))
+			kit.Must(c.T, producer.EndTransaction(kit.Context(t), how))
 			c.wantRecords("t", want)
 		})
 		c.wantRecords("t", want)
@@ -84,13 +84,13 @@ func TestACommitOutlastsItsMarker(t *testing.T) {
 	t.Parallel()
 	for _, versions := range transactionVersions {
 		c := start(t, 2, nil)
-		c.run("topics --create --topic __transaction_state --replica-assignment 1")
-		c.run("topics --create --topic t --replica-assignment 2")
-		c.run("topics --create --topic u --replica-assignment 1")
+		c.Run("topics --create --topic __transaction_state --replica-assignment 1")
+		c.Run("topics --create --topic t --replica-assignment 2")
+		c.Run("topics --create --topic u --replica-assignment 1")
 		producer := c.transactional(versions, "x", "t")
 		c.loseWritesOf(func() {
 			c.end(producer, kgo.TryCommit)
-			c.must(producer.BeginTransaction())
+			kit.Must(c.T, producer.BeginTransaction())
 			kit.Produce(t, producer, &kgo.Record{Topic: "u"})
 		})
 		c.wantRecords("t", "0:x")
@@ -100,11 +100,11 @@ func TestACommitOutlastsItsMarker(t *testing.T) {
 // loseWritesOf simulates a power failure of broker 2. It calls the write function, kills the
 // broker, removes the new data from its log of partition t-0, and restarts it.
 func (c *cluster) loseWritesOf(write func()) {
-	segment := filepath.Join(c.brokers[1].Dir, "t-0", "00000000000000000000.log")
+	segment := filepath.Join(c.Brokers[1].Dir, "t-0", "00000000000000000000.log")
 	before, err := os.Stat(segment)
-	c.must(err)
+	kit.Must(c.T, err)
 	write()
-	c.brokers[1].Kill()
-	c.must(os.Truncate(segment, before.Size()))
-	c.brokers[1].Restart(c.t)
+	c.Brokers[1].Kill()
+	kit.Must(c.T, os.Truncate(segment, before.Size()))
+	c.Brokers[1].Restart(c.T)
 }

@@ -17,15 +17,15 @@ import (
 func TestNoTransactionHangsInATopicWhoseDeletionARecoveryForgets(t *testing.T) {
 	t.Parallel()
 	c := start(t, 1, nil, keepADay)
-	broker := c.brokers[0]
-	c.run("topics --create --topic t")
-	c.produce("t", "kept")
+	broker := c.Brokers[0]
+	c.Run("topics --create --topic t")
+	c.Produce("t", "kept")
 	commit := c.begin("t")
-	c.run("topics --delete --topic t")
+	c.Run("topics --delete --topic t")
 	c.awaitTrash("the log is in the trash", func([]trash.Topic) bool { return len(c.strays(1)) == 1 })
 	commit()
 	c.loseController()
-	c.must(os.RemoveAll(metadataOf(broker)))
+	kit.Must(c.T, os.RemoveAll(metadataOf(broker)))
 	c.abortAsPlanned(c.recoverAndStart("--from", broker.Dir, "--with-stray-logs"))
 	// Record "a" is visible, because the coordinator still knows that its transaction committed.
 	c.wantRecords("t", "0:kept 1:a")
@@ -34,16 +34,16 @@ func TestNoTransactionHangsInATopicWhoseDeletionARecoveryForgets(t *testing.T) {
 func TestARecoverySeesADeletionInTheLogOfAnotherPartition(t *testing.T) {
 	t.Parallel()
 	c := start(t, 2, nil, keepADay)
-	c.run("topics --create --topic __transaction_state --replica-assignment 1")
-	c.run("topics --create --topic t --replica-assignment 2,1")
+	c.Run("topics --create --topic __transaction_state --replica-assignment 1")
+	c.Run("topics --create --topic t --replica-assignment 2,1")
 	producer := c.transactional(kversion.Stable(), "a", "t")
-	c.must(c.brokers[1].Stop())
-	c.run("topics --delete --topic t")
+	kit.Must(c.T, c.Brokers[1].Stop())
+	c.Run("topics --delete --topic t")
 	c.awaitTrash("the log is in the trash", func([]trash.Topic) bool { return len(c.strays(1)) == 1 })
 	c.end(producer, kgo.TryAbort)
 	c.loseController()
-	c.must(os.RemoveAll(metadataOf(c.brokers[0])))
-	c.abortAsPlanned(c.recoverAndStart("--from", c.brokers[0].Dir, "--from", c.brokers[1].Dir))
+	kit.Must(c.T, os.RemoveAll(metadataOf(c.Brokers[0])))
+	c.abortAsPlanned(c.recoverAndStart("--from", c.Brokers[0].Dir, "--from", c.Brokers[1].Dir))
 	c.wantRecords("t", "")
 }
 
@@ -55,17 +55,17 @@ func TestARecoveryThatSeesNoDeletionEndsOnlyTheTransactionThatIsOver(t *testing.
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := start(t, 2, nil, keepADay)
-			c.run("topics --create --topic __transaction_state --replica-assignment 1")
-			c.run("topics --create --topic t --replica-assignment 2")
-			c.run("topics --create --topic u --replica-assignment 2")
+			c.Run("topics --create --topic __transaction_state --replica-assignment 1")
+			c.Run("topics --create --topic t --replica-assignment 2")
+			c.Run("topics --create --topic u --replica-assignment 2")
 			over := c.transactional(versions, "over", "t")
 			running := c.transactional(versions, "running", "u")
-			c.must(c.brokers[1].Stop())
-			c.run("topics --delete --topic t")
+			kit.Must(c.T, c.Brokers[1].Stop())
+			c.Run("topics --delete --topic t")
 			c.end(over, kgo.TryAbort)
 			c.loseController()
-			c.recoverAndStart("--from", c.brokers[1].Dir)
-			c.awaitWhole()
+			c.recoverAndStart("--from", c.Brokers[1].Dir)
+			c.AwaitWhole()
 
 			c.end(c.transactional(versions, "over", "t"), kgo.TryCommit)
 			c.wantRecords("t", "2:over")
@@ -79,19 +79,19 @@ func TestARecoveryThatSeesNoDeletionEndsOnlyTheTransactionThatIsOver(t *testing.
 func TestATransactionInALaterTopicOfTheSameNameCommitsNoAbortedRecords(t *testing.T) {
 	t.Parallel()
 	c := start(t, 2, nil)
-	c.run("topics --create --topic __transaction_state --replica-assignment 1")
-	c.run("topics --create --topic t --replica-assignment 2")
+	c.Run("topics --create --topic __transaction_state --replica-assignment 1")
+	c.Run("topics --create --topic t --replica-assignment 2")
 	producer := c.transactional(transactionVersions["version 1"], "x", "t")
-	c.must(c.brokers[1].Stop())
-	c.run("topics --delete --topic t")
+	kit.Must(c.T, c.Brokers[1].Stop())
+	c.Run("topics --delete --topic t")
 	c.end(producer, kgo.TryAbort)
-	c.run("topics --create --topic t --replica-assignment 1")
+	c.Run("topics --create --topic t --replica-assignment 1")
 	c.addToNext(producer)
 	c.loseController()
-	c.recoverAndStart("--from", c.brokers[1].Dir)
-	c.awaitWhole()
+	c.recoverAndStart("--from", c.Brokers[1].Dir)
+	c.AwaitWhole()
 	c.wantRecords("t", "")
-	kit.AwaitText(t, c.brokers[0].Log, "cannot continue it")
+	kit.AwaitText(t, c.Brokers[0].Log, "cannot continue it")
 }
 
 func TestAnAcceptedLossCommitsNoPartOfARunningTransaction(t *testing.T) {
@@ -100,16 +100,16 @@ func TestAnAcceptedLossCommitsNoPartOfARunningTransaction(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := start(t, 1, nil, keepADay)
-			c.run("topics --create --topic t")
-			c.run("topics --create --topic u")
+			c.Run("topics --create --topic t")
+			c.Run("topics --create --topic u")
 			producer := c.transactional(transactionVersions[name], "x", "t", "u")
-			c.run("topics --delete --topic t")
+			c.Run("topics --delete --topic t")
 			c.loseController()
-			c.recoverAndStart("--from", c.brokers[0].Dir)
-			c.awaitWhole()
-			c.run("trash restore t --accept-loss --execute")
+			c.recoverAndStart("--from", c.Brokers[0].Dir)
+			c.AwaitWhole()
+			c.Run("trash restore t --accept-loss --execute")
 			if want == "" {
-				kit.AwaitText(t, c.brokers[0].Log, "cannot continue it")
+				kit.AwaitText(t, c.Brokers[0].Log, "cannot continue it")
 			}
 			if err := producer.EndTransaction(kit.Context(t), kgo.TryCommit); (err != nil) != (want == "") {
 				t.Errorf("the commit returns %v", err)
@@ -124,21 +124,21 @@ func metadataOf(node *kit.Server) string { return filepath.Join(node.Dir, "__clu
 
 // loseController stops all nodes, and removes the controller's metadata.
 func (c *cluster) loseController() {
-	for _, b := range c.brokers {
+	for _, b := range c.Brokers {
 		if err := b.Stop(); !errors.Is(err, os.ErrProcessDone) {
-			c.must(err)
+			kit.Must(c.T, err)
 		}
 	}
-	c.must(c.controller.Stop())
-	c.must(os.RemoveAll(metadataOf(c.controller)))
+	kit.Must(c.T, c.controller.Stop())
+	kit.Must(c.T, os.RemoveAll(metadataOf(c.controller)))
 }
 
 func (c *cluster) recoverAndStart(options ...string) (plan string) {
 	config := filepath.Join(c.controller.Dir+".config", "server.properties")
-	plan = kit.MustTool(c.t, "recover", append(options, "--config", config, "--execute")...)
-	c.controller.Restart(c.t)
-	for _, b := range c.brokers {
-		b.Restart(c.t)
+	plan = kit.MustTool(c.T, "recover", append(options, "--config", config, "--execute")...)
+	c.controller.Restart(c.T)
+	for _, b := range c.Brokers {
+		b.Restart(c.T)
 	}
 	return plan
 }
@@ -147,8 +147,8 @@ func (c *cluster) recoverAndStart(options ...string) (plan string) {
 // command aborts the open transactions of topic "t".
 func (c *cluster) abortAsPlanned(plan string) {
 	c.awaitWaitingTopic()
-	c.run("recover --topic t", "t-0: its open transactions")
+	c.Run("recover --topic t", "t-0: its open transactions")
 	_, command, _ := strings.Cut(plan, "started, run: gregor ")
 	command, _, _ = strings.Cut(command, "\n")
-	c.run(strings.Replace(command, "--bootstrap-server HOST:PORT", "", 1), "are aborted in partition 0")
+	c.Run(strings.Replace(command, "--bootstrap-server HOST:PORT", "", 1), "are aborted in partition 0")
 }

@@ -20,28 +20,27 @@ func TestNoAcknowledgedRecordIsLostToDeletionsAmidWritesMovesAndCrashes(t *testi
 		Dirs: 2, Extra: []string{keepADay, "auto.create.topics.enable=false", "log.cleaner.backoff.ms=50",
 			"metadata.log.max.record.bytes.between.snapshots=2000"},
 	})
-	c := &cluster{t: t, brokers: nodes.Nodes}
-	c.awaitWhole()
+	c := &cluster{Fixture: kit.NewFixture(t, nodes.Nodes...)}
 	name := "t0"
-	c.run("topics --create --topic t0 --config min.insync.replicas=2 --config cleanup.policy=compact --config segment.ms=50")
+	c.Run("topics --create --topic t0 --config min.insync.replicas=2 --config cleanup.policy=compact --config segment.ms=50")
 	acknowledged := map[int64]string{}
 	for round := range kit.Size(2, 20) {
 		stop := c.keepWriting(name, fmt.Sprint(round), acknowledged)
 		var move kadm.AlterReplicaLogDirsReq
-		move.Add(filepath.Join(c.brokers[0].Dir, fmt.Sprint(round%2)), kadm.TopicsSet{name: {0: {}}})
-		_, err := c.admin().AlterBrokerReplicaLogDirs(kit.Context(t), 1, move)
-		c.must(err)
-		c.run("topics --delete --topic " + name)
-		victim := c.brokers[1+random.IntN(2)]
+		move.Add(filepath.Join(c.Brokers[0].Dir, fmt.Sprint(round%2)), kadm.TopicsSet{name: {0: {}}})
+		_, err := c.Admin().AlterBrokerReplicaLogDirs(kit.Context(t), 1, move)
+		kit.Must(c.T, err)
+		c.Run("topics --delete --topic " + name)
+		victim := c.Brokers[1+random.IntN(2)]
 		victim.Kill()
 		stop()
 		next := fmt.Sprint("t", random.IntN(2))
-		c.run("trash restore " + name + " --execute --as " + next)
+		c.Run("trash restore " + name + " --execute --as " + next)
 		name = next
 		victim.Restart(t)
-		c.awaitWhole()
+		c.AwaitWhole()
 	}
-	for _, r := range kit.ReadPartition(t, c.brokers[0].Addr, name, 0, -1) {
+	for _, r := range kit.ReadPartition(t, c.Brokers[0].Addr, name, 0, -1) {
 		if acknowledged[r.Offset] == string(r.Key) {
 			delete(acknowledged, r.Offset)
 		}
@@ -55,8 +54,8 @@ func TestNoAcknowledgedRecordIsLostToDeletionsAmidWritesMovesAndCrashes(t *testi
 // second record has a unique key, which is stored in acknowledged[offset]. The others share one
 // key, so that compaction has something to remove.
 func (c *cluster) keepWriting(topic, prefix string, acknowledged map[int64]string) (stop func()) {
-	client := c.client()
-	ctx, cancel := context.WithCancel(c.t.Context())
+	client := c.Client()
+	ctx, cancel := context.WithCancel(c.T.Context())
 	begun := make(chan struct{})
 	var writer sync.WaitGroup
 	writer.Go(func() {
@@ -71,7 +70,7 @@ func (c *cluster) keepWriting(topic, prefix string, acknowledged map[int64]strin
 			}
 		}
 	})
-	kit.Receive(c.t, "the first records", begun)
+	kit.Receive(c.T, "the first records", begun)
 	return func() {
 		cancel()
 		client.Close()

@@ -27,29 +27,29 @@ func (c *cluster) begin(topic string) (commit func()) {
 // transactional returns a producer with an open transaction. The transaction has written one record
 // to each topic, with the transactional id as its value.
 func (c *cluster) transactional(versions *kversion.Versions, id string, topics ...string) *kgo.Client {
-	producer := c.client(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(versions))
-	c.must(producer.BeginTransaction())
+	producer := c.Client(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(versions))
+	kit.Must(c.T, producer.BeginTransaction())
 	for _, topic := range topics {
-		kit.Produce(c.t, producer, &kgo.Record{Topic: topic, Value: []byte(id)})
+		kit.Produce(c.T, producer, &kgo.Record{Topic: topic, Value: []byte(id)})
 	}
 	return producer
 }
 
 func (c *cluster) end(producer *kgo.Client, how kgo.TransactionEndTry) {
-	c.must(producer.EndTransaction(kit.Context(c.t), how))
+	kit.Must(c.T, producer.EndTransaction(kit.Context(c.T), how))
 	id := producer.OptValue(kgo.TransactionalID).(string)
-	admin := c.admin()
-	kit.Until(c.t, "the transaction is complete", func() bool {
-		described, _ := admin.DescribeTransactions(kit.Context(c.t), id)
+	admin := c.Admin()
+	kit.Until(c.T, "the transaction is complete", func() bool {
+		described, _ := admin.DescribeTransactions(kit.Context(c.T), id)
 		return strings.HasPrefix(described[id].State, "Complete")
 	})
 }
 
 func (c *cluster) awaitWaitingTopic() {
-	client := c.client()
-	for i := range c.brokers {
-		kit.Until(c.t, "the topic is listed as one that waits", func() bool {
-			list, _ := trash.ListWithRestored(kit.Context(c.t), client.Broker(i+1))
+	client := c.Client()
+	for i := range c.Brokers {
+		kit.Until(c.T, "the topic is listed as one that waits", func() bool {
+			list, _ := trash.ListWithRestored(kit.Context(c.T), client.Broker(i+1))
 			return len(list) == 1
 		})
 	}
@@ -58,12 +58,12 @@ func (c *cluster) awaitWaitingTopic() {
 // addToNext starts a new transaction for the transactional id "x". It adds partition t-0 to the
 // transaction, but writes no record.
 func (c *cluster) addToNext(producer *kgo.Client) {
-	id, epoch, err := producer.ProducerID(kit.Context(c.t))
-	c.must(err)
+	id, epoch, err := producer.ProducerID(kit.Context(c.T))
+	kit.Must(c.T, err)
 	next := &kmsg.AddPartitionsToTxnRequest{TransactionalID: "x", ProducerID: id, ProducerEpoch: epoch}
 	next.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0}}}
-	kit.Until(c.t, "the next transaction begins", func() bool {
-		resp, err := next.RequestWith(kit.Context(c.t), producer.Broker(1))
+	kit.Until(c.T, "the next transaction begins", func() bool {
+		resp, err := next.RequestWith(kit.Context(c.T), producer.Broker(1))
 		return err == nil && resp.Topics[0].Partitions[0].ErrorCode == 0
 	})
 }
@@ -71,13 +71,13 @@ func (c *cluster) addToNext(producer *kgo.Client) {
 func TestATransactionFollowsItsTopicThroughTwoDeletions(t *testing.T) {
 	t.Parallel()
 	c := startBrokers(t, 1, keepADay)
-	c.run("topics --create --topic t")
+	c.Run("topics --create --topic t")
 	commit := c.begin("t")
-	c.run("topics --delete --topic t")
-	c.run("trash restore t --execute")
-	c.run("topics --delete --topic t")
+	c.Run("topics --delete --topic t")
+	c.Run("trash restore t --execute")
+	c.Run("topics --delete --topic t")
 	commit()
-	c.run("trash restore t --as v --execute")
+	c.Run("trash restore t --as v --execute")
 	c.wantRecords("v", "0:a")
 }
 
@@ -85,29 +85,29 @@ func TestATransactionDoesNotWaitForTheFirstLeaderOfARestoredTopic(t *testing.T) 
 	t.Parallel()
 	c := start(t, 2, nil, keepADay, "transaction.state.log.replication.factor=2",
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms=600000")
-	c.run("topics --create --topic t --replica-assignment 2")
+	c.Run("topics --create --topic t --replica-assignment 2")
 	commit := c.begin("t")
-	c.run("topics --delete --topic t")
-	c.must(c.brokers[1].Stop())
-	c.run("topics --create --topic t --replica-assignment 1")
-	c.run("trash restore t --as old --execute", "Start the brokers")
+	c.Run("topics --delete --topic t")
+	kit.Must(c.T, c.Brokers[1].Stop())
+	c.Run("topics --create --topic t --replica-assignment 1")
+	c.Run("trash restore t --as old --execute", "Start the brokers")
 	commit()
-	c.brokers[1].Restart(t)
+	c.Brokers[1].Restart(t)
 	c.wantRecords("old", "0:a")
 }
 
 func TestATopicRefusesTheMarkerForAnotherOneOfItsName(t *testing.T) {
 	t.Parallel()
 	c := startBrokers(t, 1)
-	c.run("topics --create --topic t")
-	c.produce("t", "a")
+	c.Run("topics --create --topic t")
+	c.Produce("t", "a")
 	topic := kmsg.WriteTxnMarkersRequestMarkerTopic{Topic: "t", Partitions: []int32{0}}
 	txn.MarkTopicID(&topic, [16]byte{1})
 	req := &kmsg.WriteTxnMarkersRequest{
 		Markers: []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 7, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{topic}}},
 	}
-	resp, err := req.RequestWith(kit.Context(t), c.client().Broker(1))
-	c.must(err)
+	resp, err := req.RequestWith(kit.Context(t), c.Client().Broker(1))
+	kit.Must(c.T, err)
 	if err := kerr.ErrorForCode(resp.Markers[0].Topics[0].Partitions[0].ErrorCode); err != kerr.UnknownTopicOrPartition {
 		t.Errorf("the marker gives %v, want %v", err, kerr.UnknownTopicOrPartition)
 	}
@@ -120,27 +120,27 @@ func TestATopicRefusesTheMarkerForAnotherOneOfItsName(t *testing.T) {
 func TestAnUnknownResultIsAbortedOnlyWhenTheOperatorAcceptsThat(t *testing.T) {
 	t.Parallel()
 	c := start(t, 2, []string{"broker.session.timeout.ms=3000"}, keepADay, "broker.heartbeat.interval.ms=200")
-	c.run("topics --create --topic __transaction_state --replica-assignment 1")
-	c.run("topics --create --topic t --replica-assignment 2")
-	producer := c.client(kgo.TransactionalID("x"), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(kversion.V2_6_0()))
-	c.must(producer.BeginTransaction())
+	c.Run("topics --create --topic __transaction_state --replica-assignment 1")
+	c.Run("topics --create --topic t --replica-assignment 2")
+	producer := c.Client(kgo.TransactionalID("x"), kgo.TransactionTimeout(10*time.Minute), kgo.MaxVersions(kversion.V2_6_0()))
+	kit.Must(c.T, producer.BeginTransaction())
 	first := &kgo.Record{Topic: "t", Value: []byte("a")}
 	kit.Produce(t, producer, first)
-	c.brokers[1].Kill()
-	c.run("topics --delete --topic t")
-	c.run("topics --create --topic t --replica-assignment 1")
+	c.Brokers[1].Kill()
+	c.Run("topics --delete --topic t")
+	c.Run("topics --create --topic t --replica-assignment 1")
 	end, err := (&kmsg.EndTxnRequest{TransactionalID: "x", ProducerID: first.ProducerID,
 		ProducerEpoch: first.ProducerEpoch, Commit: true}).RequestWith(kit.Context(t), producer.Broker(1))
-	c.must(err)
-	c.must(kerr.ErrorForCode(end.ErrorCode))
+	kit.Must(c.T, err)
+	kit.Must(c.T, kerr.ErrorForCode(end.ErrorCode))
 	c.addToNext(producer)
 	c.awaitTrash("the broker is down", func(list []trash.Topic) bool { return len(list[0].Waiting) == 1 })
-	c.run("trash restore t --as old --execute", "Start the brokers")
-	c.brokers[1].Restart(t)
+	c.Run("trash restore t --as old --execute", "Start the brokers")
+	c.Brokers[1].Restart(t)
 	c.awaitWaitingTopic()
-	c.run("trash empty --execute", "The trash is empty")
-	c.ends(1, "trash restore old --execute", "waits for the results", "--accept-loss")
-	c.run("trash restore old --accept-loss --execute", "are aborted in partition 0")
+	c.Run("trash empty --execute", "The trash is empty")
+	c.Fails("trash restore old --execute", "waits for the results", "--accept-loss")
+	c.Run("trash restore old --accept-loss --execute", "are aborted in partition 0")
 	c.wantRecords("old", "")
-	kit.AwaitText(t, c.brokers[1].Log, "no commit is known", "first_offset=0", "below_offset=1")
+	kit.AwaitText(t, c.Brokers[1].Log, "no commit is known", "first_offset=0", "below_offset=1")
 }
