@@ -1,6 +1,7 @@
 package kit
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,9 +20,10 @@ func (o outcome) Failed() bool { return o.failed }
 func TestKeepIfFailed(t *testing.T) {
 	text := strings.Repeat("a line\n", 1000)
 	for name, want := range map[string]int{"fails": 1, "passes": 0} {
-		dir := filepath.Join(Root(), "build", "failed", "TestKeepIfFailed-"+name)
+		own := fmt.Sprint(name, "-", os.Getpid()) // copies of this test may run at once
+		dir := filepath.Join(Root(), "build", "failed", "TestKeepIfFailed-"+own)
 		t.Cleanup(func() { _ = os.RemoveAll(dir) })
-		t.Run(name, func(t *testing.T) {
+		t.Run(own, func(t *testing.T) {
 			KeepIfFailed(outcome{t, name == "fails"}, "node 1", func() string { return text })
 		})
 		files, _ := filepath.Glob(filepath.Join(dir, "node-1-*.log"))

@@ -29,7 +29,7 @@ func enterNamespace() (code int, ok bool) {
 		return 0, false
 	}
 	if out, err := exec.Command("unshare", "--net", "true").CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "cannot create a network namespace: %v\n%sRun make faults as root, with unshare, nsenter and ip.\n", err, out)
+		fmt.Fprintf(os.Stderr, "cannot create a network namespace: %v\n%sThis needs root, unshare, nsenter and ip.\n", err, out)
 		return 1, true
 	}
 	cmd := exec.Command("unshare", append([]string{"--net", "--"}, os.Args...)...)

@@ -6,7 +6,7 @@ var order = map[string][]string{
 		"base", "protocol", "config", "metadata", "auth", "network", "zookeeper", "storage",
 		"controller", "coordinator", "broker", "registry", "tiered", "mirror", "admin", "backup", "node", "cli",
 	},
-	"test": {"kit", "source", "protocol", "sim", "e2e", "features", "failures", "docs", "interop", "release", "soak"},
+	"test": {"kit", "source", "protocol", "sim", "e2e", "features", "failures", "docs", "interop", "release", "soak", "stress"},
 }
 
 // A ban forbids imports that the layering of the top-level folders would otherwise allow. Its paths
