@@ -401,7 +401,7 @@ source: ## checks the order of imports, the style, and that the known mistakes f
 	@$(GOTEST) $$($(GO) list ./test/source/... | grep -v /types)
 
 shell: ## runs shellcheck
-	shellcheck $(SCRIPTS)
+	@shellcheck $(SCRIPTS)
 
 # Known vulnerabilities in the code that the programs reach. It needs the internet, so it is not part of the gate.
 vuln: ## looks for known vulnerabilities; needs the internet

@@ -15,7 +15,8 @@ GO_LDFLAGS="-X $package.linkedVersion=${source% *} -X $package.linkedCommit=${so
 export CGO_ENABLED=0
 # Decision 22 has the reasons for these flags.
 flags='-trimpath -buildvcs=false -gcflags=all=-dwarf=false'
-tools='-toolexec=env GOGC=off GOMEMLIMIT=768MiB'
-[ "${1:-}" != flags ] || exec echo "$flags '$tools'"
+tools='env GOGC=off GOMEMLIMIT=768MiB'
+# A compiler must not slow down the tests that run beside it, or they meet real timeouts.
+[ "${1:-}" != flags ] || exec echo "$flags '-toolexec=nice $tools'"
 # shellcheck disable=SC2086 # a list of words
-exec "${GO:-go}" build $flags "$tools" -ldflags="-s -w ${GO_LDFLAGS:-}" "$@" ./cmd/gregor
+exec "${GO:-go}" build $flags -toolexec="$tools" -ldflags="-s -w ${GO_LDFLAGS:-}" "$@" ./cmd/gregor

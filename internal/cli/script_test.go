@@ -65,6 +65,12 @@ func TestScripts(t *testing.T) {
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){"until": until, "begin": begin},
+		Condition: func(name string) (bool, error) {
+			if name != "complete" {
+				return false, fmt.Errorf("unknown condition %q", name)
+			}
+			return kit.Complete(), nil
+		},
 	})
 }
 

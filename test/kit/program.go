@@ -55,6 +55,11 @@ func Binary(t testing.TB) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Go reuses the result of a test while the files that the test has looked at are unchanged. It
+	// does not see the programs that a test starts, so look at this one.
+	if _, err := os.Stat(path); err != nil {
+		t.Fatal(err)
+	}
 	return path
 }
 
