@@ -30,6 +30,9 @@ func (OS) Lock(name string) (Lock, error) {
 	return newFileLock(f)
 }
 
+// unlock releases the lock of a file. If that fails, closing the file releases it.
+func unlock(f *os.File) { _ = unix.Flock(int(f.Fd()), unix.LOCK_UN) }
+
 // BootID implements FS. It returns the boot session id on macOS, and "" on the BSDs, which have no
 // reliable id.
 func (OS) BootID() string {

@@ -48,6 +48,11 @@ func (OS) Lock(name string) (Lock, error) {
 	return newFileLock(f)
 }
 
+// unlock releases the lock of a file. If that fails, closing the file releases it.
+func unlock(f *os.File) {
+	_ = unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_UNLCK, Whence: io.SeekStart})
+}
+
 // BootID implements FS.
 func (OS) BootID() string {
 	b, err := os.ReadFile("/proc/sys/kernel/random/boot_id")

@@ -86,3 +86,18 @@ func TestTheBootIDIsAUUID(t *testing.T) {
 		t.Errorf("got the boot id %q, want a UUID", id)
 	}
 }
+
+// A program that embeds a broker may start a child at any time. Until its exec, the child has a
+// copy of each descriptor.
+func TestCloseReleasesALockWhoseDescriptorWasCopied(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "lock")
+	lock := must(vfs.OS{}.Lock(name))
+	ofChild := must(unix.Dup(int(lock.(interface{ Fd() uintptr }).Fd())))
+	defer unix.Close(ofChild)
+	check(lock.Close())
+	again, err := vfs.OS{}.Lock(name)
+	if err != nil {
+		t.Fatalf("the closed lock is still held: %v", err)
+	}
+	check(again.Close())
+}

@@ -107,6 +107,9 @@ func (OS) Lock(name string) (Lock, error) {
 	return newFileLock(f)
 }
 
+// unlock does nothing, because on Windows no child process gets the handle of a lock file.
+func unlock(*os.File) {}
+
 // BootID implements FS. It returns "", because Windows has no boot id.
 func (OS) BootID() string { return "" }
 

@@ -52,11 +52,18 @@ type fileLock struct{ *os.File }
 // NoteBoot implements Lock.
 func (l fileLock) NoteBoot(id string) error { return writeOwner(l.File, id) }
 
+// Close implements Lock. Closing the file would not be enough: a child process that is being
+// started has a copy of the descriptor until its exec, and the lock would last as long.
+func (l fileLock) Close() error {
+	unlock(l.File)
+	return l.File.Close()
+}
+
 // newFileLock writes the id of this process into a file that the caller has locked. The boot id
 // that the file already contains stays unchanged.
 func newFileLock(f *os.File) (Lock, error) {
 	if err := writeOwner(f, ownerOf(f).BootID); err != nil {
-		_ = f.Close()
+		_ = fileLock{f}.Close()
 		return nil, err
 	}
 	return fileLock{f}, nil
