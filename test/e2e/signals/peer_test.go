@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"io"
 	"net"
 	"net/netip"
 	"sync"
 	"testing"
 
-	"gregor"
 	"gregor/internal/cli/tooltest"
 	"gregor/test/kit"
 
@@ -21,20 +21,18 @@ import (
 // startBroker starts a broker with the empty topic "out", and the topic "orders", which has the
 // record "first".
 func startBroker(t *testing.T) (addr string) {
-	b, err := gregor.Start(t.Context(), gregor.Config{Dir: t.TempDir(), Properties: map[string]string{
-		"group.initial.rebalance.delay.ms":             "0",
-		"offsets.topic.num.partitions":                 "1",
-		"share.coordinator.state.topic.num.partitions": "1",
-		"transaction.state.log.num.partitions":         "1",
+	// The broker is a process of its own. An embedded one would limit the waits for files in this
+	// process, also those of the tools, which a busy machine can exceed.
+	port := kit.FreePort(t)
+	addr = fmt.Sprint("127.0.0.1:", port)
+	kit.Start(t, kit.Options{Ours: true, Port: port, Extra: []string{
+		"listeners=PLAINTEXT://" + addr,
+		"offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { b.Close() })
-	kit.CreateTopic(t, b.Addr(), "out", 1)
-	kit.CreateTopic(t, b.Addr(), "orders", 1)
-	kit.Produce(t, kit.Client(t, b.Addr()), &kgo.Record{Topic: "orders", Value: []byte("first")})
-	return b.Addr()
+	kit.CreateTopic(t, addr, "out", 1)
+	kit.CreateTopic(t, addr, "orders", 1)
+	kit.Produce(t, kit.Client(t, addr), &kgo.Record{Topic: "orders", Value: []byte("first")})
+	return addr
 }
 
 // fault says when and how a peer fails.
