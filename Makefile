@@ -25,10 +25,10 @@ export RAPID_SEED ?= 1
 
 include test/gate.mk
 
-# These packages test whole processes, simulated clusters and the benchmarks. `make e2e` runs them, `make source` those that test
-# the source code, and `make test` all others.
+# These packages test whole processes, simulated clusters and the benchmarks. `make e2e` runs them, and `make test` all others,
+# except those that have their own targets.
 E2E := gregor/(bench|test/(e2e|features|failures|docs|sim))(/.*)?
-OWN_TARGETS := gregor/test/(source|interop|release|failures/faults)(/.*)?
+OWN_TARGETS := gregor/test/(source|interop|release|failures/faults|e2e/memory)(/.*)?
 E2E_PACKAGES = $(patsubst gregor/%,./%,$(shell $(GO) list ./... | grep -xE '$(E2E)' | grep -vxE '$(OWN_TARGETS)'))
 
 # These packages mostly wait for real timeouts, so `make test` starts them first.
@@ -160,7 +160,7 @@ platforms: dist ## tests the archives for arm64, Windows and macOS
 
 # Tests that start a broker as a process start the one that was just built.
 test race-slow stress soak crash s3 web backup-drill ecosystem healthy-cluster: export GREGOR_BINARY = build/gregor
-e2e-gate e2e-slow upgrade upgrade-gate interop-clients interop-answers interop-gate interop-slow: export GREGOR_BINARY = build/gregor
+e2e-gate e2e-slow e2e-memory upgrade upgrade-gate interop-clients interop-answers interop-gate interop-slow: export GREGOR_BINARY = build/gregor
 
 test: build ## runs the unit, scenario and protocol tests; needs only Go
 	@echo "Testing. The first run also compiles the tests, which takes a few minutes."
@@ -169,7 +169,7 @@ test: build ## runs the unit, scenario and protocol tests; needs only Go
 unit: ## runs only the tests in internal/
 	@$(GOTEST) ./internal/... $(TESTFLAGS)
 
-e2e: e2e-gate e2e-slow ## runs the tests of whole processes, simulations and benchmarks, and the commands of the manual:
+e2e: e2e-gate e2e-slow e2e-memory ## runs the tests of whole processes, simulations and benchmarks, and the commands of the manual:
 
 e2e-gate: build ## those of the gate
 	@$(MAKE) --no-print-directory -j2 $(OUTPUT_SYNC) e2e-gate-packages e2e-gate-tests
@@ -182,8 +182,13 @@ e2e-gate-packages:
 e2e-gate-tests:
 	@$(GOTEST) -p 2 $(filter-out $(GATE_PACKAGES) ./bench%,$(E2E_PACKAGES)) -run $(call any,$(GATE_TESTS)) $(TESTFLAGS)
 
-e2e-slow: build ## all others
-	@$(GOTEST) $(filter-out $(GATE_PACKAGES),$(E2E_PACKAGES)) -skip $(call any,$(GATE_TESTS)) $(TESTFLAGS)
+# test/docs and the operators' mistakes take longest, so they start first.
+e2e-slow: build ## the others
+	@$(GOTEST) ./test/docs ./test/failures/operators $(filter-out $(GATE_PACKAGES),$(E2E_PACKAGES)) -skip $(call any,$(GATE_TESTS)) $(TESTFLAGS)
+
+# These write gigabytes, which stalls every test beside them for seconds.
+e2e-memory: build ## those of a broker's memory under load, alone
+	@$(GOTEST) ./test/e2e/memory $(TESTFLAGS)
 
 race: ## runs the tests of the core with the race detector; needs a C compiler
 	@$(RACETEST) $(RACE_CORE) $(TESTFLAGS)
@@ -249,7 +254,7 @@ stress: build ## repeats new and changed tests under load, for at most the time 
 	$(GO) run ./test/stress -since '$(SINCE)' -count $(COUNT) -for $(STRESS) -only '$(value ONLY)'
 
 slow: build ## runs what is too long for the gate, in at most 30 minutes
-	@test/steps 'vet-slow&' e2e-slow faults-slow interop-slow interop-answers upgrade '-j3 $(OUTPUT_SYNC) packages s3 web' sim-failed race-slow
+	@test/steps 'vet-slow&' e2e-slow e2e-memory faults-slow interop-slow interop-answers upgrade '-j3 $(OUTPUT_SYNC) packages s3 web' sim-failed race-slow
 
 # ONLY is a regular expression for the names of jobs and checks.
 soak: build ## runs the random, long and timed checks for the time SOAK
