@@ -602,7 +602,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: This cluster is a copy, or the remote store has gone on without it, so the broker only reads there, and keeps its local segments."
-          description: "That is right for a copy of a cluster that is still in use. If the cluster has moved, a backup was put back, or __remote_log_metadata has lost records, stop all copies and run gregor tiered claim. It shows what a takeover costs, and the options for it."
+          description: "That is right for a copy of a cluster that is still in use. If the cluster has moved, an upgrade has skipped a release, a backup was put back, or __remote_log_metadata has lost records, stop all copies and run gregor tiered claim. It shows what a takeover costs, and the options for it."
           manual: docs/reference/problems.md#remote_cluster_behind
       - alert: RemoteBackupFailing
         expr: gregor_problems{kind="remote_backup_failing"} > 0

@@ -24,8 +24,7 @@ func (b *Broker) addPartitionsToTxn(_ context.Context, r *server.Request) {
 	// The coordinator may delay its response, unless that would hold up the requests of other
 	// producers. A broker sends requests for many producers on one connection, and sometimes in one
 	// request.
-	mayWait := r.Version <= response.LastProducerVersion ||
-		len(req.Transactions) == 1 && (r.Conn.AnswersInAnyOrder() || txn.HasOwnConnection(req))
+	mayWait := r.Version <= response.LastProducerVersion || len(req.Transactions) == 1 && r.Conn.AnswersInAnyOrder()
 	b.addPartitions(r.Version, req, mayWait, func(resp *kmsg.AddPartitionsToTxnResponse) {
 		// Only the response to a producer has Topics. The coordinator's error is in each partition.
 		if len(resp.Topics) > 0 && len(resp.Topics[0].Partitions) > 0 {

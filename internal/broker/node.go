@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"strings"
 	"time"
 
 	"gregor/internal/auth/acl"
@@ -13,6 +14,7 @@ import (
 	"gregor/internal/config"
 	"gregor/internal/controller"
 	"gregor/internal/metadata"
+	"gregor/internal/network/peer"
 	"gregor/internal/network/server"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -98,7 +100,10 @@ func (n *node) StopListener(ctx context.Context, name string) { n.server.StopLis
 
 // callerOf returns the client on whose behalf a request is forwarded to the controller.
 func callerOf(r *server.Request) Caller {
-	return Caller{Principal: r.Conn.Principal(), ClientID: r.ClientID, ClientHost: r.Conn.ClientHost(), Listener: r.Conn.Listener()}
+	return Caller{
+		Principal: r.Conn.Principal(), ClientID: r.ClientID, ClientHost: r.Conn.ClientHost(), Listener: r.Conn.Listener(),
+		Gregor: strings.HasPrefix(r.Conn.Software(), peer.SoftwareName+" "),
+	}
 }
 
 // brokerCaller is like callerOf, but for an action that the broker takes with its own permissions

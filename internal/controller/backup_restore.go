@@ -17,8 +17,8 @@ func (m *machine) checkNewRestore(topic string, change metadata.MirrorChange) *a
 	}
 	// Any broker may come to lead the topic, and any controller may become active.
 	if node := m.hard.image.NodeWithout(metadata.BackupFeature); node != "" {
-		return refuse(kerr.InvalidConfig, "The cluster cannot restore a backup: %s runs Apache Kafka or an older release. "+
-			"Upgrade that node, or unregister it if it is gone.", node)
+		return refuse(kerr.InvalidConfig, "The cluster cannot restore a backup: %s runs Apache Kafka. "+
+			"Migrate that node, or unregister it if it is gone.", node)
 	}
 	// A restore overwrites nothing. The one existing topic that it may take is that of a registry
 	// which has never given out an id, because that topic cannot be deleted.
@@ -54,7 +54,7 @@ func (m *machine) checkKnowsRestores(features []metadata.RecordFeature) *apiErro
 	}
 	for topic, mirrored := range m.hard.image.MirroredTopics() {
 		if mirrored.IsRestoring() {
-			return refuse(kerr.UnsupportedVersion, "The broker runs Apache Kafka or an older release, and topic %s %s.",
+			return refuse(kerr.UnsupportedVersion, "The broker runs Apache Kafka, and topic %s %s.",
 				topic.Name, metadata.BeingRestored)
 		}
 	}

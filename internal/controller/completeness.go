@@ -21,7 +21,7 @@ import (
 //	[x]  []   []            RECOVERING      the same, in a cluster without the ELR feature
 //	[]   []   []            any             the last leader is unknown
 //
-// A controller of Apache Kafka or of an older gregor release elects x in the first two forms.
+// A controller of Apache Kafka elects x in the first two forms.
 //
 // The record names x only as long as an election may rely on x's log. See markPossiblyIncomplete.
 
@@ -29,7 +29,7 @@ import (
 type logState int8
 
 const (
-	logNeverReported logState = iota // the broker runs Apache Kafka or an older gregor, and sends no reports
+	logNeverReported logState = iota // the broker runs Apache Kafka, and sends no reports
 	logNotReported                   // the broker has not reported the log yet
 	logUnreadable                    // the log may exist, but cannot be opened
 	logLost
@@ -86,8 +86,6 @@ func (l replicaLog) contradicts(other replicaLog) bool {
 		return false
 	case l.endOffset <= other.endOffset:
 		return true
-	case l.epochs[0].Epoch != l.lastEpoch:
-		return false // an older broker does not report its epochs
 	}
 	i := slices.IndexFunc(l.epochs[:], func(e logreport.EpochStart) bool { return e.Epoch >= 0 && e.Offset < other.endOffset })
 	return i >= 0 && l.epochs[i].Epoch != other.lastEpoch
@@ -268,9 +266,9 @@ func (c *partitionChange) electMostComplete() int32 {
 				return none
 			}
 		case logNeverReported:
-			// This broker runs Apache Kafka or an older gregor release, and never reports where its
-			// log ends. The election can go ahead without it if the last leader has reported its
-			// log. The result is then at least as good as in Kafka, which elects the last leader.
+			// This broker runs Apache Kafka, and never reports where its log ends. The election can
+			// go ahead without it if the last leader has reported its log. The result is then at
+			// least as good as in Kafka, which elects the last leader.
 			if c.logOf(c.trustedLastLeader()).state != logPresent && !bestLog.reaches(c.departureOf(id)) {
 				return none
 			}

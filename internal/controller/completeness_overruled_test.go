@@ -26,13 +26,12 @@ func TestLastLeaderOverrulesUncommittedRecordsOfALaterEpoch(t *testing.T) {
 		other logreport.Log
 		want  int32
 	}{
-		"shorter":                       {logOfEpochs(12, from(1, 10)), 4},
-		"as long, from an older broker": {logWith(1, 13), 4},
-		"longer":                        {logOfEpochs(20, from(1, 12)), 4},
-		"longer by two epochs":          {logOfEpochs(20, from(2, 15), from(1, 10)), 4},
-		"a continuation":                {logOfEpochs(20, from(2, 15), from(1, 13)), 2},
-		"longer, from an older broker":  {logWith(1, 20), 2},
-		"newer than the metadata":       {logOfEpochs(12, from(4, 10)), 2},
+		"shorter":                 {logOfEpochs(12, from(1, 10)), 4},
+		"as long":                 {logWith(1, 13), 4},
+		"longer":                  {logOfEpochs(20, from(1, 12)), 4},
+		"longer by two epochs":    {logOfEpochs(20, from(2, 15), from(1, 10)), 4},
+		"a continuation":          {logOfEpochs(20, from(2, 15), from(1, 13)), 2},
+		"newer than the metadata": {logOfEpochs(12, from(4, 10)), 2},
 	} {
 		for way, elect := range map[string]func(*logsWorld){
 			"all have reported": func(w *logsWorld) {

@@ -30,6 +30,8 @@ type Caller struct {
 	// IDInUse is set for a BrokerRegistration if another process is registered with the same broker
 	// id, and is still connected.
 	IDInUse bool
+	// Gregor is true if the request came over a connection from a gregor node, of any release.
+	Gregor bool
 }
 
 // NodeCaller returns the Caller of a request that a node makes for itself, not for a client.

@@ -8,10 +8,10 @@ import (
 )
 
 // Before a partition leader commits records that a replica outside the ISR lacks, it asks the
-// controller to mark that replica as behind (metadata.Departure). A controller of Apache Kafka or
-// of an older release accepts the request, but marks nothing. If the previous controller might have
-// been one of those, a new controller begins by marking every replica that might have missed
-// commits.
+// controller to mark that replica as behind (metadata.Departure). A controller of Apache Kafka
+// accepts the request, but marks nothing. Neither are there marks in the metadata that a release
+// before 0.4.0 has stored. If the previous controller might have been one of those, a new
+// controller begins by marking every replica that might have missed commits.
 //
 // The new controller reads from the nodes' registrations which software they ran. This works even
 // if the previous controller has just been upgraded. Its old registration is still there, because
@@ -19,7 +19,7 @@ import (
 
 // markMissedDepartures returns records that set Departure.Behind on every replica outside the ISR
 // that might have missed commits. It does so only if the previous controller may have run Apache
-// Kafka or an older gregor release, which never set that flag.
+// Kafka or a release before 0.4.0, which never set that flag.
 func (m *machine) markMissedDepartures(e env) (records []metadata.Record) {
 	if allKeepDepartures(m.hard.image) {
 		return nil

@@ -129,6 +129,9 @@ func (m *machine) shareTopics(committed *metadata.Image) {
 
 // request dispatches a request to its handler.
 func (m *machine) request(e env, from Caller, req kmsg.Request) decision {
+	if id, isOutdated := m.outdatedSender(from, req); isOutdated {
+		return m.refuseOutdated(e, id, req)
+	}
 	switch r := req.(type) {
 	case *kmsg.CreateTopicsRequest:
 		q := m.mutationQuota(e, from, r.Version, 6)

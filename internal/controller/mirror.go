@@ -115,8 +115,8 @@ func (m *machine) closedTopic(mirror string) string {
 // mirrored topic. Any broker may come to lead the topic, and any controller may become active.
 func (m *machine) checkMirrorsAreHonoured() *apiError {
 	if node := m.hard.image.NodeWithoutMirrors(); node != "" {
-		return refuse(kerr.InvalidConfig, "The cluster cannot mirror: %s runs Apache Kafka or an older release, "+
-			"and would accept writes to mirrored topics. Upgrade that node, or unregister it if it is gone.", node)
+		return refuse(kerr.InvalidConfig, "The cluster cannot mirror: %s runs Apache Kafka, "+
+			"and would accept writes to mirrored topics. Migrate that node, or unregister it if it is gone.", node)
 	}
 	return nil
 }
@@ -128,7 +128,7 @@ func (m *machine) checkKnowsMirrors(features []metadata.RecordFeature) *apiError
 		return nil
 	}
 	if topic := m.closedTopic(""); topic != "" {
-		return refuse(kerr.UnsupportedVersion, "The broker runs Apache Kafka or an older release, which would accept writes to "+
+		return refuse(kerr.UnsupportedVersion, "The broker runs Apache Kafka, which would accept writes to "+
 			"the mirrored topic %s. Open the topics first, with gregor mirror promote or failover.", topic)
 	}
 	return nil

@@ -33,7 +33,7 @@ func (m *machine) isProtected(topic string) bool {
 // checkProtectionIsHonoured refuses to enable deletion.protection while any registered node would
 // ignore it. Any broker may come to lead the topic, and any controller may become active.
 func (m *machine) checkProtectionIsHonoured() *apiError {
-	const text = "%s cannot be turned on: %s %d runs Apache Kafka or an older release, and would ignore it. Upgrade that node, or unregister it if it is gone."
+	const text = "%s cannot be turned on: %s %d runs Apache Kafka, and would ignore it. Migrate that node, or unregister it if it is gone."
 	for b := range m.hard.image.Brokers() {
 		if !b.HonoursProtection() {
 			return refuse(kerr.InvalidConfig, text, config.DeletionProtectionKey, "broker", b.ID)

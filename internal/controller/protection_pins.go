@@ -70,7 +70,7 @@ func (s pendingSettings) pins(topic string, overrides map[string]string, before,
 	for _, id := range difference(after, before) {
 		if b := s.image.Broker(id); b != nil && !b.HonoursProtection() {
 			return nil, refuseProtected(topic,
-				fmt.Sprintf("which broker %d would ignore, because it runs Apache Kafka or an older release", id))
+				fmt.Sprintf("which broker %d would ignore, because it runs Apache Kafka", id))
 		}
 	}
 	pins, undecided := config.Pins(s.cleanupsOn(before, overrides), s.cleanupsOn(after, overrides))
@@ -158,12 +158,11 @@ func (m *machine) pinsForRegistration(r *metadata.RegisterBrokerRecord) (records
 	return records, warnings
 }
 
-// pinsForRollback is called when a broker is downgraded to a release without deletion.protection.
-// Protected topics may inherit their retention from broker defaults. The returned records store
-// that retention as settings of each protected topic.
+// pinsForRollback is called when a broker goes back to Apache Kafka, which lacks
+// deletion.protection. Protected topics may inherit their retention from broker defaults. The
+// returned records store that retention as settings of each protected topic.
 //
-// This happens at the first downgraded broker. By the last one, the controller itself may run the
-// older release.
+// This happens at the first such broker. By the last one, the controller itself may run Kafka.
 func (m *machine) pinsForRollback(broker int32) (records []metadata.Record) {
 	if m.newPendingSettings().lacksAllDefaultsOf([]int32{broker}) {
 		return nil

@@ -148,7 +148,6 @@ func (m *machine) reportLogs(e env, req *logreport.Request) decision {
 	}
 	d := decision{splittable: true, reply: resp}
 	d.records = m.noteTrashNews(b, req.Trash)
-	resp.TookTrash = !req.Trash.IsEmpty()
 	var older olderMetadata
 	seen := make(map[ident.TopicIDPartition]bool, len(req.Logs))
 	for _, l := range req.Logs {

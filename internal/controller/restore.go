@@ -81,15 +81,14 @@ func (b *topicBatch) prepareRestore(name string, r *metadata.Restore, partitions
 func applyRestoreChange(old, next map[string]string) *apiError {
 	text, has := next[metadata.RestoreKey]
 	was, had := old[metadata.RestoreKey]
-	restore, _ := metadata.ParseRestore(was)
 	switch {
-	case had && (!has || !config.IsTiered(next)), text == metadata.RestoreDone && restore.RefusesDone:
+	case had && (!has || !config.IsTiered(next)):
 		return refuse(kerr.InvalidConfig, "The topic is being restored, so it must keep %s and %s=true. "+
 			"End the restore with gregor tiered restore --execute, or take it back by deleting the topic, which leaves its remote segments.",
 			metadata.RestoreKey, config.TieredKey)
-	case text == metadata.RestoreFinished || text == metadata.RestoreDone:
-		// These values end the restore. Accept them even if it has already ended, so that the
-		// request can be retried.
+	case text == metadata.RestoreFinished:
+		// This value ends the restore. Accept it even if it has already ended, so that the request
+		// can be retried.
 		delete(next, metadata.RestoreKey)
 	case has && (!had || text != was):
 		return refuse(kerr.InvalidConfig, "%s can only be set when a topic is created. Use gregor tiered restore.", metadata.RestoreKey)

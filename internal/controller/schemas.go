@@ -71,7 +71,7 @@ func (m *machine) keepSchemasCompacted(e env, topic string) []metadata.Record {
 	}
 	inherited := m.newPendingSettings().cleanupsOn(brokersOf(m.hard.image.Topic(topic).Partitions), nil)
 	compacted := !slices.ContainsFunc(inherited, func(c config.Cleanup) bool { return !isOnlyCompacted(c.Settings()) })
-	// Brokers of older releases do not tell the controller their log.cleanup.policy. Assume that it
+	// Brokers of Apache Kafka do not tell the controller their log.cleanup.policy. Assume that it
 	// equals the controller's.
 	if len(inherited) == 0 {
 		compacted = slices.Equal(e.config.List("log.cleanup.policy"), []string{"compact"}) && !m.isProtected(topic)

@@ -171,6 +171,8 @@ type softState struct {
 	// prove that it is still active. Requests that follow soon after share that record. proofDueMs
 	// is the earliest time at which another no-op record is appended.
 	proofDueMs int64
+	// nextOutdatedWarningMs is the earliest time for the next warning about an outdated node.
+	nextOutdatedWarningMs int64
 }
 
 type session struct {

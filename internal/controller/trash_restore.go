@@ -100,7 +100,7 @@ func (b *topicBatch) checkComeback(t *kmsg.CreateTopicsRequestTopic, old *metada
 	}
 	if broker := b.brokerWithoutTrash(); broker != nil {
 		return refuse(kerr.PolicyViolation,
-			"Broker %d runs Apache Kafka or an older release, which cannot restore a topic. Upgrade or stop it.", broker.ID)
+			"Broker %d runs Apache Kafka, which cannot restore a topic. Migrate or stop it.", broker.ID)
 	}
 	switch state := trash.Describe(b.hard.image, old); {
 	case trash.AcceptsLoss(t):

@@ -249,7 +249,7 @@ func TestAReadOnlyCopyStaysInTheTrashWhileABrokerWouldAcceptWrites(t *testing.T)
 	w.restore(nil)
 }
 
-func TestADeletionIsRefusedWhileAnAbsentOlderBrokerCouldRemoveALastCopy(t *testing.T) {
+func TestADeletionIsRefusedWhileAnAbsentKafkaBrokerCouldRemoveALastCopy(t *testing.T) {
 	for name, record := range map[string]metadata.Record{
 		"remote segments":  topicSetting("t", "remote.storage.enable", "true"),
 		"the only replica": &metadata.PartitionRecord{TopicID: trashedID, Replicas: []int32{4}, ISR: []int32{4}, Leader: metadata.NoLeader},
@@ -264,7 +264,7 @@ func TestADeletionIsRefusedWhileAnAbsentOlderBrokerCouldRemoveALastCopy(t *testi
 	}
 }
 
-func TestADeletionIsRefusedWhileOffsetsAreOfflineOnAnOlderBroker(t *testing.T) {
+func TestADeletionIsRefusedWhileOffsetsAreOfflineOnAKafkaBroker(t *testing.T) {
 	offsetsID := metadata.UUID{8}
 	for name, remedy := range map[string]func(trashWorld){
 		"it is upgraded":       func(w trashWorld) { w.register(4, true) },

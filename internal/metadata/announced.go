@@ -6,8 +6,8 @@ import (
 )
 
 // A node announces its capabilities and settings by listing these names as supported features in
-// its registration. The features are never finalized, so even controllers of Apache Kafka and of
-// older releases accept and store them.
+// its registration. The features are never finalized, so even controllers of Apache Kafka accept
+// and store them.
 const (
 	ProtectionFeature = "gregor.deletion.protection" // the node honours deletion.protection
 	TrashFeature      = "gregor.trash"               // the node supports the trash for deleted topics
@@ -52,7 +52,7 @@ func AnnouncedSettings(features map[string]VersionRange) map[string]string {
 func (b *Broker) HonoursProtection() bool { return b.Features[ProtectionFeature].Max > 0 }
 
 // LacksStore reports whether the broker is known to have no remote store. It returns false for
-// Apache Kafka and older releases, which do not announce their store.
+// Apache Kafka, which does not announce its store.
 func (b *Broker) LacksStore() bool {
 	for feature := range b.Features {
 		if strings.HasPrefix(feature, StoreFeaturePrefix) {

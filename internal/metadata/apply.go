@@ -40,7 +40,7 @@ func (d *Delta) Apply(record Record) error {
 			Features:    featuresOf(r.Features),
 		}
 		setValue(&d.next.controllers, d.owner, intKey(c.ID), c)
-		d.noteOlderNode(c.Features)
+		d.noteKafkaNode(c.Features)
 	case *UnregisterControllerRecord:
 		deleteKey(&d.next.controllers, d.owner, intKey(r.ControllerID))
 	case *ConfigRecord:

@@ -8,7 +8,7 @@ import (
 
 func (d *Delta) setBroker(id int32, next *Broker) {
 	if next != nil && !next.Fenced && !d.snapshot {
-		d.noteOlderNode(next.Features)
+		d.noteKafkaNode(next.Features)
 	}
 	if next != nil {
 		d.noteProcess(next)

@@ -67,7 +67,7 @@ func (b *Broker) Endpoint(listener string) (Endpoint, bool) {
 // HasLost reports whether the metadata marks a replica on broker b as lost. dir is the directory id
 // that the metadata stores for the replica. b may be nil.
 //
-// The id dirLostInFormat1 is ambiguous. It means "lost" in older gregor releases, but UNASSIGNED in
+// The id dirLostInFormat1 is ambiguous. It means "lost" if gregor has stored it, but UNASSIGNED in
 // Apache Kafka. On a Kafka broker with several directories, a newly reassigned replica stays
 // UNASSIGNED until the broker restarts. So if b has several directories, the id counts as "lost"
 // only if b runs gregor.

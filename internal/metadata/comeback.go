@@ -17,8 +17,9 @@ type Comeback struct {
 	EarlierNames []string
 }
 
-// Names returns the name that the topic had at each of its deletions. An older release may have
-// uploaded segments to the remote store under any of these names. c may be nil.
+// Names returns the name that the topic had at each of its deletions. Apache Kafka or a release
+// before 0.4.0 may have uploaded segments to the remote store under any of these names. c may be
+// nil.
 func (c *Comeback) Names() []string {
 	if c == nil {
 		return nil

@@ -11,9 +11,9 @@ import (
 // that has missed a RemoveTopicRecord which logs it may remove.
 //
 // Each node builds the list from the RemoveTopicRecords, whichever controller wrote them. A
-// snapshot stores the list in a tagged field of NoOpRecords. Apache Kafka and older gregor releases
-// skip the field, and write snapshots without it. Losing the list only means that the data of
-// deleted topics is kept for longer.
+// snapshot stores the list in a tagged field of NoOpRecords. Apache Kafka skips the field. Its
+// snapshots lack it, as do those of releases before 0.4.0. Losing the list only means that the data
+// of deleted topics is kept for longer.
 
 // MaxDeletedTopics is how many of the latest deletions an image remembers.
 const MaxDeletedTopics = 10_000

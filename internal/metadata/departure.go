@@ -18,9 +18,8 @@ package metadata
 //     record or its epoch is unknown.
 //   - LeaderEpoch is the leader epoch in which EndOffset was recorded.
 //
-// Each record of a partition carries the complete list of departures. So a record from Apache Kafka
-// or an older release, whose controllers do not maintain the list, clears it instead of leaving it
-// stale.
+// Each record of a partition carries the complete list of departures. So a record from Apache
+// Kafka, whose controllers do not maintain the list, clears it instead of leaving it stale.
 
 // HasEnd reports whether EndOffset is known.
 func (d Departure) HasEnd() bool { return d.EndOffset >= 0 }

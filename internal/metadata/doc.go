@@ -6,9 +6,9 @@
 // maps. To get the next image, call [NewDelta], [Delta.Apply] for each record, and [Delta.Image].
 //
 // The records have Apache Kafka's format, and the program in gen generates their types from
-// records.txt. gregor adds its own facts in tagged fields. Apache Kafka and older releases skip
-// these fields and drop them from their snapshots, so all code must stay safe when such a fact is
-// missing.
+// records.txt. gregor adds its own facts in tagged fields. Apache Kafka skips these fields and
+// drops them from its snapshots, and the data of releases before 0.4.0 lacks them, so all code must
+// stay safe when such a fact is missing.
 //
 // # Vocabulary
 //

@@ -6,18 +6,18 @@ import (
 	"gregor/internal/protocol/ident"
 )
 
-// An older broker, one of Apache Kafka or of a release before 0.4.0, may store a committed offset
-// with only the name of its topic. By the time that a newer group coordinator loads the offset,
-// another topic may have that name. So the image remembers the former owners of a name: the topics
-// that had it before.
+// A Kafka broker may store a committed offset with only the name of its topic. So have the releases
+// before 0.4.0, whose stored registrations count as those of Kafka brokers here. By the time that
+// gregor's group coordinator loads the offset, another topic may have that name. So the image
+// remembers the former owners of a name: the topics that had it before.
 //
 // The leader epochs of __consumer_offsets tell which owner an offset belongs to, because they are
 // in both logs: that of the metadata and that of the offsets. An offset cannot belong to a topic
 // that took the name after the epoch of the offset's batch had ended. So no clock matters.
-// older_brokers.go decides when an epoch has ended.
+// kafka_brokers.go decides when an epoch has ended.
 //
 // Each node derives the former owners from the metadata records. If they are lost, as in a snapshot
-// of an older release, such an offset stays with the name, as in Kafka.
+// of Apache Kafka, such an offset stays with the name, as in Kafka.
 
 // These limit the former owners that an image remembers, and their leader epochs in total. It keeps
 // the earliest, because the coordinators need them only until they have loaded each offset once.
@@ -27,18 +27,18 @@ const (
 )
 
 type formerOwners struct {
-	// areTracked is set when the first older broker registers. Other clusters need no list.
+	// areTracked is set when the first Kafka broker registers. Other clusters need no list.
 	areTracked bool
 	// byName has the owners of each name, the earliest first. Images share the slices.
 	byName tree[[]FormerOwner]
 	count  int                    // of the owners of all names
-	starts tree[OlderBrokerStart] // by broker id
+	starts tree[KafkaBrokerStart] // by broker id
 }
 
-// TopicOfOlderCommit returns the id of the topic that a committed offset belongs to, if the offset
+// TopicOfKafkaCommit returns the id of the topic that a committed offset belongs to, if the offset
 // has only the given topic name. Its batch is in the given partition of __consumer_offsets, and has
 // the given leader epoch. The topic may be deleted by now. The id is zero if the topic is unknown.
-func (i *Image) TopicOfOlderCommit(name string, partition, leaderEpoch int32) UUID {
+func (i *Image) TopicOfKafkaCommit(name string, partition, leaderEpoch int32) UUID {
 	owners := valueAt(i.formerOwners.byName, name)
 	for _, former := range owners {
 		if int(partition) < len(former.EndEpochs) && leaderEpoch < former.EndEpochs[partition] {
@@ -65,13 +65,13 @@ func (d *Delta) rememberOwner(name string, id UUID) {
 	offsets := d.next.Topic(ident.OffsetsTopic)
 	switch {
 	case !list.areTracked || offsets == nil:
-		// No older broker can have committed an offset.
+		// No Kafka broker can have committed an offset.
 	case name == ident.OffsetsTopic:
 		// All offsets are gone, and the leader epochs will start at 0 again.
 		starts := list.starts
 		*list = formerOwners{areTracked: true}
 		for key, start := range entriesFrom(starts, "") {
-			setValue(&list.starts, d.owner, key, OlderBrokerStart{BrokerID: start.BrokerID})
+			setValue(&list.starts, d.owner, key, KafkaBrokerStart{BrokerID: start.BrokerID})
 		}
 	case list.count < maxFormerOwners && list.count*len(offsets.Partitions) < maxFormerOwnerEpochs:
 		d.addFormerOwners(FormerOwner{Name: name, TopicID: id})
@@ -114,12 +114,12 @@ func (d *Delta) addFormerOwners(owners ...FormerOwner) {
 }
 
 func (d *Delta) loadFormerOwners(r *NoOpRecord) {
-	if r.HasHadOlderBroker {
+	if r.HasHadKafkaBroker {
 		// Start with an empty list, because the snapshot's earlier records look like new restores
 		// and new registrations.
 		d.next.formerOwners = formerOwners{areTracked: true}
 	}
-	for _, start := range r.OlderBrokerStarts {
+	for _, start := range r.KafkaBrokerStarts {
 		setValue(&d.next.formerOwners.starts, d.owner, intKey(start.BrokerID), start)
 	}
 	if len(r.FormerOwners) > 0 {
@@ -132,7 +132,7 @@ func (i *Image) formerOwnerRecords(yield func(Record) bool) bool {
 		return true
 	}
 	recordOf := func(owners []FormerOwner) Record { return &NoOpRecord{FormerOwners: owners} }
-	first := &NoOpRecord{HasHadOlderBroker: true, OlderBrokerStarts: slices.Collect(allValues(i.formerOwners.starts))}
+	first := &NoOpRecord{HasHadKafkaBroker: true, KafkaBrokerStarts: slices.Collect(allValues(i.formerOwners.starts))}
 	return yield(first) && all(allValues(i.formerOwners.byName), yield, recordOf)
 }
 

@@ -26,7 +26,7 @@ func withOffsetsTopic(t *testing.T, partitions int32, features ...RecordFeature)
 	return imageAfter(t, NewImage("c"), records...)
 }
 
-func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
+func TestAKafkaCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 	create := func(id byte) Record { return &TopicRecord{Name: "t", TopicID: UUID{id}} }
 	restore := func(id byte) Record { return &TopicRecord{Name: "t", TopicID: UUID{id}, FormerName: new("u")} }
 	erase := func(id byte) Record { return &RemoveTopicRecord{TopicID: UUID{id}} }
@@ -52,8 +52,8 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 		"successor deleted":         {[]Record{create(1), elect, trash(1), create(2), erase(2)}, []byte{1, 2}},
 		"rollback":                  {[]Record{create(1), elect, trash(1), create(2), older, elect}, []byte{1, 2, 2}},
 		"rollback, then replaced":   {[]Record{create(1), elect, trash(1), older, elect, create(2)}, []byte{1, 2, 2}},
-		"older broker lags":         {[]Record{older, create(1), erase(1), elect, create(2)}, []byte{2, 2}},
-		"older broker resumes":      {[]Record{create(1), elect, older, pause, elect, trash(1), create(2), resume}, []byte{1, 2, 2}},
+		"Kafka broker lags":         {[]Record{older, create(1), erase(1), elect, create(2)}, []byte{2, 2}},
+		"Kafka broker resumes":      {[]Record{create(1), elect, older, pause, elect, trash(1), create(2), resume}, []byte{1, 2, 2}},
 		"it registers again":        {[]Record{older, create(1), pause, elect, trash(1), older, create(2)}, []byte{2, 2}},
 		"it stays fenced":           {[]Record{older, create(1), pause, elect, trash(1), create(2)}, []byte{2, 2}},
 		"it restarts too late":      {[]Record{older, create(1), pause, elect, trash(1), create(2), restart}, []byte{2, 2}},
@@ -68,7 +68,7 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 		"restored":                  {[]Record{create(1), elect, trash(1), restore(1)}, []byte{1, 1}},
 		"restored under a new name": {[]Record{elect, restore(2)}, []byte{0, 2}},
 		"all offsets deleted":       {[]Record{create(1), elect, erase(1), create(2), erase(offsetsID[0])}, []byte{2, 2}},
-		"older broker outlives all offsets": {[]Record{
+		"Kafka broker outlives all offsets": {[]Record{
 			elect, older, erase(offsetsID[0]), &TopicRecord{Name: ident.OffsetsTopic, TopicID: offsetsID},
 			&PartitionRecord{TopicID: offsetsID}, &PartitionRecord{TopicID: offsetsID, PartitionID: 1},
 			create(1), move, erase(1), create(2),
@@ -78,7 +78,7 @@ func TestAnOlderCommitBelongsToTheLastTopicOfItsLeaderEpoch(t *testing.T) {
 			snapshot := throughSnapshot(t, imageAfter(t, withOffsetsTopic(t, 2), c.records[:split]...))
 			image := imageAfter(t, DeltaBetween(NewImage("c"), snapshot).Image(0, 0), c.records[split:]...)
 			for epoch, want := range c.want {
-				if got := image.TopicOfOlderCommit("t", 1, int32(epoch)); got != (UUID{want}) {
+				if got := image.TopicOfKafkaCommit("t", 1, int32(epoch)); got != (UUID{want}) {
 					t.Errorf("%s, with a snapshot after %d records: epoch %d has topic %d, want %d", name, split, epoch, got[0], want)
 				}
 			}
@@ -94,7 +94,7 @@ func TestTheListOfFormerOwnersIsLimited(t *testing.T) {
 		"many names":            {withOffsetsTopic(t, 1), 2 * maxFormerOwners, maxFormerOwners},
 		"many partitions":       {withOffsetsTopic(t, 1000), 2 * maxFormerOwners, maxFormerOwnerEpochs / 1000},
 		"one name in one epoch": {withOffsetsTopic(t, 1), 1, 2},
-		"never an older broker": {withOffsetsTopic(t, 1, RecordFeature{TrashFeature, 0, 1}), 1, 0},
+		"never a Kafka broker":  {withOffsetsTopic(t, 1, RecordFeature{TrashFeature, 0, 1}), 1, 0},
 	} {
 		var records []Record
 		for n := range maxFormerOwners + 1 {
@@ -106,7 +106,7 @@ func TestTheListOfFormerOwnersIsLimited(t *testing.T) {
 	}
 }
 
-func TestARecoveryAllowsForALostRestoreAndAFencedOlderBroker(t *testing.T) {
+func TestARecoveryAllowsForALostRestoreAndAFencedKafkaBroker(t *testing.T) {
 	older := &RegisterBrokerRecord{BrokerID: 1, Fenced: true}
 	for registration, want := range map[Record]UUID{older: {1}, upgrade(1): ZeroUUID} {
 		backup := imageAfter(t, withOffsetsTopic(t, 1),
@@ -116,7 +116,7 @@ func TestARecoveryAllowsForALostRestoreAndAFencedOlderBroker(t *testing.T) {
 			&RemoveTopicRecord{TopicID: UUID{1}, ExpiresMs: 1})
 		d := NewDelta(imageAfter(t, withOffsetsTopic(t, 1), &TopicRecord{Name: "t", TopicID: UUID{1}}))
 		d.RecoverFormerOwners(backup)
-		if got := d.Image(0, 0).TopicOfOlderCommit("t", 0, 0); got != want {
+		if got := d.Image(0, 0).TopicOfKafkaCommit("t", 0, 0); got != want {
 			t.Errorf("after %+v: got %v, want %v", registration, got, want)
 		}
 	}

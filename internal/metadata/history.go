@@ -10,7 +10,7 @@ import "slices"
 // PartitionRecord resets the history. Such records come from:
 //   - a recovery of the metadata
 //   - a controller that has found a replica's log to be newer than the metadata
-//   - a snapshot written by Apache Kafka or by an older release
+//   - a snapshot written by Apache Kafka or by a release before 0.4.0
 type history struct {
 	// cleanEpochs is the number of leader epochs in a row, up to the current one, that began with a
 	// clean election. An election is clean if it cannot have lost a committed record.

@@ -1456,12 +1456,12 @@ type NoOpRecord struct {
 	TrashExpiries   []TrashExpiry
 	// PurgedTopics lists the topics to remove from the trash permanently.
 	PurgedTopics []UUID
-	// HasHadOlderBroker says, in a snapshot, that a broker of Apache Kafka or of a release before 0.4.0 has registered.
-	HasHadOlderBroker bool
+	// HasHadKafkaBroker says, in a snapshot, that a broker of Apache Kafka or of a release before 0.4.0 has registered.
+	HasHadKafkaBroker bool
 	// FormerOwners lists the former owners of one name, in a snapshot.
 	FormerOwners []FormerOwner
-	// OlderBrokerStarts has the last start of each older broker, in a snapshot.
-	OlderBrokerStarts []OlderBrokerStart
+	// KafkaBrokerStarts has the last start of each Kafka broker, in a snapshot.
+	KafkaBrokerStarts []KafkaBrokerStart
 }
 
 // NewNoOpRecord returns a record with default values in all fields.
@@ -1500,14 +1500,14 @@ func (r *NoOpRecord) AppendTo(b []byte, version int16) []byte {
 	if len(r.PurgedTopics) > 0 {
 		tags = append(tags, codec.Tag(26524, func(e *codec.Encoder) { codec.Array(e, r.PurgedTopics, codec.UUID[UUID]) }))
 	}
-	if r.HasHadOlderBroker {
-		tags = append(tags, codec.Tag(26525, func(e *codec.Encoder) { e.Bool(r.HasHadOlderBroker) }))
+	if r.HasHadKafkaBroker {
+		tags = append(tags, codec.Tag(26525, func(e *codec.Encoder) { e.Bool(r.HasHadKafkaBroker) }))
 	}
 	if len(r.FormerOwners) > 0 {
 		tags = append(tags, codec.Tag(26526, func(e *codec.Encoder) { codec.Array(e, r.FormerOwners, writeFormerOwner) }))
 	}
-	if len(r.OlderBrokerStarts) > 0 {
-		tags = append(tags, codec.Tag(26527, func(e *codec.Encoder) { codec.Array(e, r.OlderBrokerStarts, writeOlderBrokerStart) }))
+	if len(r.KafkaBrokerStarts) > 0 {
+		tags = append(tags, codec.Tag(26527, func(e *codec.Encoder) { codec.Array(e, r.KafkaBrokerStarts, writeKafkaBrokerStart) }))
 	}
 	e.Tags(tags...)
 	return e.B
@@ -1532,11 +1532,11 @@ func (r *NoOpRecord) ReadFrom(b []byte, version int16) error {
 		case tag == 26524:
 			r.PurgedTopics = codec.ReadArray(d, codec.ReadUUID[UUID])
 		case tag == 26525:
-			r.HasHadOlderBroker = d.Bool()
+			r.HasHadKafkaBroker = d.Bool()
 		case tag == 26526:
 			r.FormerOwners = codec.ReadArray(d, readFormerOwner)
 		case tag == 26527:
-			r.OlderBrokerStarts = codec.ReadArray(d, readOlderBrokerStart)
+			r.KafkaBrokerStarts = codec.ReadArray(d, readKafkaBrokerStart)
 		default:
 			return false
 		}
@@ -2316,19 +2316,19 @@ func readFormerOwner(d *codec.Decoder) (r FormerOwner) {
 	return r
 }
 
-// OlderBrokerStart has the leader epochs of __consumer_offsets from when the process of an older broker registered.
-type OlderBrokerStart struct {
+// KafkaBrokerStart has the leader epochs of __consumer_offsets from when the process of a Kafka broker registered.
+type KafkaBrokerStart struct {
 	BrokerID int32
 	Epochs   []int32
 }
 
-func writeOlderBrokerStart(e *codec.Encoder, r OlderBrokerStart) {
+func writeKafkaBrokerStart(e *codec.Encoder, r KafkaBrokerStart) {
 	e.Int32(r.BrokerID)
 	codec.Array(e, r.Epochs, (*codec.Encoder).Int32)
 	e.Tags()
 }
 
-func readOlderBrokerStart(d *codec.Decoder) (r OlderBrokerStart) {
+func readKafkaBrokerStart(d *codec.Decoder) (r KafkaBrokerStart) {
 	r.BrokerID = d.Int32()
 	r.Epochs = codec.ReadArray(d, (*codec.Decoder).Int32)
 	d.Tags(codec.NoTags)

@@ -16,12 +16,9 @@ import (
 // topic is created, and removed when the restore ends.
 const RestoreKey = "remote.log.restore"
 
-// To end a restore, gregor tiered restore sets the topic setting RestoreKey to one of these values.
-// The controller then removes the setting.
-const (
-	RestoreFinished = "finished-by-gregor-tiered-restore"
-	RestoreDone     = "done" // Release 0.3.0 understands only this value.
-)
+// RestoreFinished is the value of RestoreKey with which gregor tiered restore ends a restore. The
+// controller then removes the setting.
+const RestoreFinished = "finished-by-gregor-tiered-restore"
 
 // These limits on the values in a Restore leave half of all leader epochs and producer ids for
 // later use.
@@ -44,10 +41,6 @@ type Restore struct {
 	// Starts contains explicit log start offsets by partition. For all other partitions, the remote
 	// segments determine the log start offset.
 	Starts map[int32]int64
-	// RefusesDone is true if only the value RestoreFinished can end the restore, and RestoreDone is
-	// refused. It is encoded as a plus sign before the leader epoch, so that older releases can
-	// still parse the setting.
-	RefusesDone bool
 }
 
 // String returns TOPIC_ID:LEADER_EPOCH:PRODUCER_ID:PARTITION=START,PARTITION=START.
@@ -56,14 +49,11 @@ func (r Restore) String() string {
 	for _, partition := range slices.Sorted(maps.Keys(r.Starts)) {
 		starts = append(starts, fmt.Sprintf("%d=%d", partition, r.Starts[partition]))
 	}
-	sign := ""
-	if r.RefusesDone {
-		sign = "+"
-	}
-	return fmt.Sprintf("%s:%s%d:%d:%s", r.TopicID, sign, r.LeaderEpoch, r.ProducerID, strings.Join(starts, ","))
+	return fmt.Sprintf("%s:%d:%d:%s", r.TopicID, r.LeaderEpoch, r.ProducerID, strings.Join(starts, ","))
 }
 
-// ParseRestore is the inverse of [Restore.String].
+// ParseRestore is the inverse of [Restore.String]. It also accepts the plus sign that release 0.4.0
+// has stored before the leader epoch.
 func ParseRestore(text string) (Restore, error) {
 	fields := strings.Split(text, ":")
 	if len(fields) != 4 {
@@ -82,7 +72,6 @@ func ParseRestore(text string) (Restore, error) {
 		return Restore{}, fmt.Errorf("its third part must be a producer id from 0 to %d", int64(MaxRestoreProducerID))
 	}
 	r := Restore{TopicID: id, LeaderEpoch: int32(epoch), ProducerID: producerID, Starts: map[int32]int64{}}
-	r.RefusesDone = strings.HasPrefix(fields[1], "+")
 	if fields[3] == "" {
 		return r, nil
 	}

@@ -18,7 +18,7 @@ import (
 // tagged field of one of two requests:
 //   - A broker uses AllocateProducerIds, because every controller accepts that request from a
 //     broker. gregor's controller stores the ids in a tagged field of ProducerIdsRecord. Apache
-//     Kafka and older releases ignore them.
+//     Kafka ignores them.
 //   - A restore from the remote store uses CreateTopics, and sends the schema ids that the restored
 //     records may use. So these ids are reserved before any record is readable, even if the
 //     registry's topic is missing or cannot be written.

@@ -36,7 +36,7 @@ func SkipsTrash(topic string) bool {
 // support the trash, and would delete the topic permanently. role is "broker" or "controller".
 func TrashRefusal(role string, id int32) string {
 	return fmt.Sprintf(
-		"The topic would not go into the trash, because %s %d runs Apache Kafka or an older release. Upgrade or stop that node. "+
+		"The topic would not go into the trash, because %s %d runs Apache Kafka. Migrate or stop that node. "+
 			"To delete topics for good, set %s=0 as the default of the cluster, which also empties the trash.", role, id, TrashRetentionKey)
 }
 
@@ -77,8 +77,8 @@ func (i *Image) Keepers(p *Partition) []int32 {
 }
 
 // When a node registers or unregisters, the metadata of the deleted topics in the trash may have to
-// change too. Each node derives that change itself, because the active controller may run a release
-// without the trash.
+// change too. Each node derives that change itself, because the active controller may run Apache
+// Kafka.
 
 // markUnregistered sets or clears the flag Departure.Unregistered for a broker, in all partitions
 // of the topics in the trash.
@@ -94,13 +94,13 @@ func (d *Delta) markUnregistered(broker int32, unregistered bool) {
 	}
 }
 
-// noteOlderNode handles the start of a node whose release does not support the trash.
+// noteKafkaNode handles the start of a node of Apache Kafka, which has no trash.
 //
 // When a transaction ends while one of its topics is in the trash, its outcome must be stored in
-// the metadata. An older node stores no outcomes. So noteOlderNode marks the list of outcomes as
+// the metadata. A Kafka node stores no outcomes. So noteKafkaNode marks the list of outcomes as
 // incomplete (EndsLost). This affects each partition that is in the trash, or was restored and has
 // had no leader yet.
-func (d *Delta) noteOlderNode(features map[string]VersionRange) {
+func (d *Delta) noteKafkaNode(features map[string]VersionRange) {
 	if HasTrash(features) {
 		return
 	}

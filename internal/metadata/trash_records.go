@@ -6,9 +6,9 @@ import (
 )
 
 // The trash holds deleted topics that can still be restored. It is stored in tagged fields of
-// NoOpRecords. Apache Kafka and older releases drop these fields from their snapshots, so a node
-// may have forgotten a topic in the trash. Therefore a trash record about an unknown topic is
-// ignored, and restoring a topic writes its complete state again.
+// NoOpRecords. Apache Kafka drops these fields from its snapshots, so a node may have forgotten a
+// topic in the trash. Therefore a trash record about an unknown topic is ignored, and restoring a
+// topic writes its complete state again.
 
 // trashPartitionVersion is the version of the PartitionRecord in a TrashPartition.
 const trashPartitionVersion = 2

@@ -161,14 +161,12 @@ func (n *Node) feedOptions(plugins *config.Values) feed.Options {
 func (n *Node) guardOptions(p *tieredParts) owner.Options {
 	self := n.ownProcess()
 	evidence := &owner.Evidence{
-		Registered:     n.tiering.isRegistered,
-		Bucket:         n.tiering.bucket,
-		Catalog:        p.feed,
-		Image:          n.tiering.image.Load,
-		Self:           self,
-		IsOlderBackup:  backup.IsOfOlderRelease,
-		AwaitMetadata:  n.awaitMetadata,
-		BackupInterval: settings.BackupInterval(n.live.Load()),
+		Registered:    n.tiering.isRegistered,
+		Bucket:        n.tiering.bucket,
+		Catalog:       p.feed,
+		Image:         n.tiering.image.Load,
+		Self:          self,
+		AwaitMetadata: n.awaitMetadata,
 	}
 	return owner.Options{
 		Store:      n.tiering.Store,

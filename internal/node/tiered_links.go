@@ -118,7 +118,7 @@ func lateDeletions(image *metadata.Image, id tiered.Partition) (late tasks.LateD
 	}
 	_, late.MayHaveBeenOff = image.Config(metadata.TopicConfig, topic.Name)["remote.log.delete.on.disable"]
 	if p := image.Partition(topic.Name, id.Index); p != nil {
-		late.OldReplica = slices.ContainsFunc(p.Replicas, func(replica int32) bool {
+		late.KafkaReplica = slices.ContainsFunc(p.Replicas, func(replica int32) bool {
 			b := image.Broker(replica)
 			return b != nil && !b.HonoursProtection()
 		})

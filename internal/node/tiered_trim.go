@@ -10,12 +10,12 @@ import (
 
 func (n *Node) trimOptions(p *tieredParts) feed.TrimOptions {
 	return feed.TrimOptions{
-		// Delete old records of __remote_log_metadata only if no broker runs an older release. An
-		// older broker could miss the record of a segment's deletion, and assume that the segment
-		// still exists.
+		// Delete old records of __remote_log_metadata only if no broker runs Apache Kafka. Such a
+		// broker could miss the record of a segment's deletion, and assume that the segment still
+		// exists.
 		//
-		// Brokers of this release add themselves to a list in the remote store, and older brokers
-		// do not. So require that the list has all brokers.
+		// gregor's brokers add themselves to a list in the remote store, and Kafka's do not. So
+		// require that the list has all brokers.
 		Allow: func(ctx context.Context) (catalog.Token, bool) {
 			claim, err := p.guard.Current(ctx)
 			return claim.Token, err == nil && claim.HasAllBrokersOf(n.Image())

@@ -19,7 +19,7 @@ func (p Partition) String() string { return fmt.Sprintf("%s-%d", p.Topic, p.Inde
 
 // Unnamed returns p without the topic name, for use as a map key. The segments of one partition may
 // have different topic names: if a deleted topic is restored from the trash under a new name,
-// Apache Kafka and older gregor releases upload further segments under that new name.
+// Apache Kafka uploads further segments under that new name, as release 0.3.0 did.
 func (p Partition) Unnamed() Partition { return Partition{TopicID: p.TopicID, Index: p.Index} }
 
 // State is the stage that the copy or the deletion of a segment has reached. The values match

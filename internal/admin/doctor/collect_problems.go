@@ -15,7 +15,7 @@ func (v *visit) problems(ctx context.Context) error {
 	case err != nil:
 		return err
 	case answer == nil:
-		return errors.New("it does not report its problems, because it is Apache Kafka or an older gregor. Read its log")
+		return errors.New("it does not report its problems, because it is Apache Kafka. Read its log")
 	}
 	v.broker.Problems = answer.Problems
 	v.broker.reportedProblems = true

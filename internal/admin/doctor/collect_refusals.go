@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"gregor/internal/network/refusal"
@@ -18,12 +17,6 @@ func (v *visit) refusals(ctx context.Context) error {
 		return err
 	}
 	v.broker.Refusals, err = refusal.AnswerIn(resp, time.Now())
-	// An older release gets a note instead of a gap. Otherwise a script that waits for a run with
-	// --strict between the steps of an upgrade would wait forever.
-	if errors.Is(err, refusal.ErrNoTable) && v.broker.reportedProblems {
-		v.broker.listsNoRefusals = true
-		return nil
-	}
 	if v.broker.Refusals.OnlyOwn {
 		return kerr.ClusterAuthorizationFailed
 	}

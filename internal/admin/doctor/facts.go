@@ -57,7 +57,6 @@ type broker struct {
 	Mirrors []mirror.Mirror `json:"mirrors,omitempty"`
 
 	reportedProblems bool
-	listsNoRefusals  bool // listsNoRefusals is set for an older release of gregor.
 	foreign          bool // foreign is set if the address leads to another cluster's broker.
 	settings         settings
 	notReady         map[string]string // notReady holds the 503 responses of /health and /ready.

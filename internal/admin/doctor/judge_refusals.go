@@ -15,18 +15,13 @@ import (
 // judgeRefusals returns one finding for each reason and severity among the brokers' refusals.
 func judgeRefusals(f *facts) (found findings) {
 	var rows []refusal.Row
-	var older []string
 	now := f.Time
 	for _, b := range f.Brokers {
-		if b.listsNoRefusals {
-			older = append(older, b.String())
-		}
 		rows = append(rows, b.Refusals.Rows...)
 		if b.Refusals.Now.After(now) {
 			now = b.Refusals.Now
 		}
 	}
-	found.addFor(older, StatusNote, "Brokers of an older release do not list their refusals.", "Upgrade them, or read their logs.")
 	type class struct {
 		reason   refusal.Reason
 		severity Status

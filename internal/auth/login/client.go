@@ -36,8 +36,8 @@ type Client struct {
 	credentials sasl.Credentials
 	tokens      *oauth.Source       // set for OAUTHBEARER
 	tickets     *kerberos.Initiator // set for GSSAPI
-	// anyVersion is set if the server may be an old release or another product, which lacks the
-	// latest version of SaslAuthenticate.
+	// anyVersion is set if the server may be an old release of Apache Kafka or another product,
+	// which lacks the latest version of SaslAuthenticate.
 	anyVersion bool
 }
 

@@ -30,8 +30,9 @@ func restoreKinds() []Description {
 		Kind:     RemoteClusterBehind,
 		Severity: Error,
 		Summary:  "This cluster is a copy, or the remote store has gone on without it, so the broker only reads there, and keeps its local segments.",
-		Advice: "That is right for a copy of a cluster that is still in use. If the cluster has moved, a backup was put back, or __remote_log_metadata " +
-			"has lost records, stop all copies and run gregor tiered claim. It shows what a takeover costs, and the options for it.",
+		Advice: "That is right for a copy of a cluster that is still in use. If the cluster has moved, an upgrade has skipped a release, " +
+			"a backup was put back, or __remote_log_metadata has lost records, " +
+			"stop all copies and run gregor tiered claim. It shows what a takeover costs, and the options for it.",
 	}, {
 		Kind:        RemoteBackupFailing,
 		Severity:    Warning,

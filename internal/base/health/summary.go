@@ -19,8 +19,8 @@ const (
 // Tally summarizes the problems of one kind on one node.
 type Tally struct {
 	Kind Kind `json:"kind"`
-	// Severity and Summary let an older release of gregor doctor display a kind of problem that it
-	// does not know.
+	// Severity and Summary let gregor doctor display a kind of problem that a later release has
+	// added.
 	Severity Severity `json:"severity"`
 	Summary  string   `json:"summary"`
 	Count    int      `json:"count"`

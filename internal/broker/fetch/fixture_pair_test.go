@@ -273,8 +273,7 @@ func (l *link) failAll() {
 	}
 }
 
-func (l *link) LacksTiering() bool { return false }
-func (l *link) Close()             { l.end() }
+func (l *link) Close() { l.end() }
 
 func (l *link) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
 	l.Send(req, func(resp kmsg.Response, err error) {

@@ -34,8 +34,8 @@ type Head struct {
 	BrokerID    int32
 	TopicID     [16]byte
 	LeaderEpoch int32
-	// Offset is the expected log end offset for Append. For AwaitTurn it is how many milliseconds
-	// the sender waits for its turn; older releases send 0.
+	// Offset is the expected log end offset for Append. For AwaitTurn it is LongestWait in
+	// milliseconds, without which a leader of release 0.4.0 waits for less.
 	Offset int64
 }
 

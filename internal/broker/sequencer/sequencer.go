@@ -47,8 +47,7 @@ func (s *Sequencer) Serve(ctx context.Context, req *Request) *Response {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	if req.Step == AwaitTurn {
-		waitMs := min(max(req.Offset, oldLongestWait.Milliseconds()), LongestWait.Milliseconds())
-		return answer(s.turns.await(ctx, req.BrokerID, time.Duration(waitMs)*time.Millisecond), false)
+		return answer(s.turns.await(ctx, req.BrokerID, LongestWait), false)
 	}
 	defer s.turns.end(s.turns.of(req.BrokerID))
 	if req.Step == Pass {

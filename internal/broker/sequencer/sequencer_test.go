@@ -63,7 +63,7 @@ func TestFailedAppendSaysWhetherItMayBeStored(t *testing.T) {
 }
 
 func TestTurnsThatNobodyUsesDelayAWriterOnlyBriefly(t *testing.T) {
-	const writersTimeout = 2 * time.Second
+	const writersTimeout = LongestWait + time.Second
 	synctest.Test(t, func(t *testing.T) {
 		s := New("_schemas", nil)
 		began := time.Now()

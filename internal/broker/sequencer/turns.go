@@ -17,11 +17,6 @@ const longestTurn = 3 * time.Second
 // the wait allows for the turns of several distant writers.
 const LongestWait = 6 * time.Second
 
-// oldLongestWait replaces LongestWait for older releases, which abandon their request after 2 s and
-// send another. If the abandoned requests stayed in the queue, each would hold the lease for
-// longestTurn, and could keep the queue full for ever.
-const oldLongestWait = 1500 * time.Millisecond
-
 // turns is a first-come, first-served lock that lets one broker at a time write to the schema
 // registry's topic. Without it, the topic's leader would win every race, and starve the other
 // brokers.

@@ -38,13 +38,3 @@ func TestBrokerThatReportsNothingIsNotCalledSound(t *testing.T) {
 	})
 	expect(t, exitNotChecked, "problems not checked, refusals not checked", addr, "--strict")
 }
-
-func TestAnOlderReleaseWithoutRefusalsPassesAStrictRun(t *testing.T) {
-	addr := startBroker(t, startWeb(t, healthyPages), func(resp kmsg.Response) {
-		if r, ok := resp.(*kmsg.DescribeClusterResponse); ok {
-			r.UnknownTags = kmsg.Tags{}
-			health.Answer{}.Put(&r.UnknownTags)
-		}
-	})
-	expect(t, 0, "refusals note", addr, "--strict")
-}

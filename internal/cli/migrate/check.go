@@ -129,7 +129,7 @@ func (g goal) judgeNodes(r *report, c *cluster) {
 		}
 		switch {
 		case m.Program == tooOld:
-			r.problem("%s runs Apache Kafka before 3.9, or gregor's first release. Upgrade it first.", m)
+			r.problem("%s runs Apache Kafka before 3.9. Upgrade it first.", m)
 		case m.Program == "" && m.Voter && !m.serves && !m.behind:
 			r.warn(
 				"%s votes, but does not answer this tool: %v. Run the tool where it reaches the controllers, with --controller-config if they need it.",

@@ -145,10 +145,7 @@ func (n *nodes) identify(ctx context.Context, c *cluster) {
 			case m.probeErr != nil:
 			case peer.HasGregorTag(resp):
 				m.Program = gregor
-			case request.Supports(resp, kmsg.DescribeQuorum, 2) && request.Supports(resp, kmsg.CreateDelegationToken, 0):
-				// This is Apache Kafka 3.9 or later, because it supports DescribeQuorum v2 and does
-				// not send gregor's tagged field. The test for CreateDelegationToken rules out
-				// gregor's first release, which has neither the tagged field nor that API.
+			case request.Supports(resp, kmsg.DescribeQuorum, 2): // Apache Kafka has this version since 3.9.
 				m.Program = apache
 			case request.Supports(resp, kmsg.DescribeQuorum, 0):
 				m.Program = tooOld

@@ -103,8 +103,8 @@ func (g goal) hasMovesToTurnBack(c *cluster) bool {
 // is not, because cancelling would drop the better replica.
 //
 // Calling run.Cancel is not enough, because it cancels only the reassignments that gregor has
-// recorded as its own. Nothing is recorded by earlier releases, or for a user who lacks the
-// permission to write that record.
+// recorded as its own. Earlier releases have recorded nothing, and nothing is recorded for a user
+// who lacks the permission to write that record.
 func (g goal) stuckMoves(c *cluster) (stuck []ident.TopicPartition) {
 	isLost := func(id int32) bool { return g.leaves(id) && !c.node(id).serves }
 	for _, p := range c.partitions {

@@ -35,8 +35,7 @@ const (
 const offsetValueVersionOfKafka3 = 3
 
 // topicIDHeader is the record header for a topic id that the value cannot hold. For example, no
-// version of the value has both an id and an expiry time. Apache Kafka and older releases ignore
-// the header.
+// version of the value has both an id and an expiry time. Apache Kafka ignores the header.
 const topicIDHeader = "gregor.topic.id"
 
 // No string in these records may exceed 32,767 bytes. With a longer string, kmsg would encode the

@@ -32,9 +32,9 @@ type Cluster struct {
 	// WasDeleted reports whether a topic is known to be permanently deleted. It must be set if
 	// Trashed is set.
 	WasDeleted func(id metadata.UUID) bool
-	// TopicOfOlderCommit is [metadata.Image.TopicOfOlderCommit]. It must be set if Trashed is
+	// TopicOfKafkaCommit is [metadata.Image.TopicOfKafkaCommit]. It must be set if Trashed is
 	// set.
-	TopicOfOlderCommit func(name string, partition, leaderEpoch int32) metadata.UUID
+	TopicOfKafkaCommit func(name string, partition, leaderEpoch int32) metadata.UUID
 	// Mirrored is [metadata.Image.MirroredByID]. The function is optional.
 	Mirrored func(id metadata.UUID) *metadata.Mirrored
 	// TrashVersion rises when a topic enters or leaves the trash.

@@ -109,7 +109,7 @@ func (m *Machine) inferTopicIDs() {
 		if o.topicID != metadata.ZeroUUID || !names[p.topic] {
 			return
 		}
-		o.topicID = m.cluster.TopicOfOlderCommit(p.topic, m.offsetsPartition, o.batchEpoch)
+		o.topicID = m.cluster.TopicOfKafkaCommit(p.topic, m.offsetsPartition, o.batchEpoch)
 		o.idIsInferred = o.topicID != metadata.ZeroUUID
 		if o.idIsInferred {
 			addTo(&missing.groups, p.group)

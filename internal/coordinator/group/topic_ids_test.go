@@ -254,7 +254,7 @@ func TestTheOwnerOfAnOffsetIsLookedUpByThePartitionAndEpochOfItsBatch(t *testing
 		w := newTrashWorld()
 		w.create("t", idOf("t"))
 		lookups := make(chan string, 1)
-		w.config.Cluster.TopicOfOlderCommit = func(name string, partition, leaderEpoch int32) metadata.UUID {
+		w.config.Cluster.TopicOfKafkaCommit = func(name string, partition, leaderEpoch int32) metadata.UUID {
 			lookups <- fmt.Sprintf("%s %d %d", name, partition, leaderEpoch)
 			return idOf("t")
 		}
@@ -271,7 +271,7 @@ func TestOffsetFromBeforeADeletionKeepsItsTopicThroughARollback(t *testing.T) {
 	w := withOffsetWithoutID()
 	w.remove("t", true)
 	w.create("t", idOf("other"))
-	w.changeImage(&metadata.RegisterBrokerRecord{}) // an older broker
+	w.changeImage(&metadata.RegisterBrokerRecord{}) // a Kafka broker
 	w.create("v", idOf("v"))
 	w.commitUnchecked("v", metadata.ZeroUUID, 9, coordinator.NoProducer)
 	w.create("u", idOf("t"))

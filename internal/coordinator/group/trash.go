@@ -12,7 +12,7 @@ import (
 
 // A topic in the trash keeps its committed offsets. They cannot stay under the topic's name, which
 // a new topic may take. So they are parked: moved to a name that is derived from the topic id.
-// Parked offsets are ordinary records, so Apache Kafka and older releases can load and expire them.
+// Parked offsets are ordinary records, so Apache Kafka can load and expire them.
 //
 // The topic name under which an offset should be stored is called its home. The home depends only
 // on the offset itself and the current metadata. So a coordinator can find it without having
@@ -70,7 +70,7 @@ func (m *Machine) homeOf(topic string, o *offset) string {
 	case m.cluster.trashedTopic(o.topicID) != nil:
 		return parked
 	// Drop a parked offset only if the metadata records the topic's permanent deletion. A topic
-	// that is merely missing may still come back, because the metadata snapshots of older releases
+	// that is merely missing may still come back, because the metadata snapshots of Apache Kafka
 	// omit the trash. The offset of such a topic is left to expire.
 	//
 	// Also drop an offset whose id is only inferred, or a later topic of that name could inherit

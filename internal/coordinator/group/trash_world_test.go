@@ -43,7 +43,7 @@ func newTrashWorld() *trashWorld {
 	w.config.Cluster.Trashed = func(id metadata.UUID) *metadata.Topic { return w.trash[id] }
 	w.config.Cluster.WasDeleted = func(id metadata.UUID) bool { return w.trash[id] == nil }
 	w.image = metadata.NewImage("c")
-	w.changeImage(&metadata.RegisterBrokerRecord{}) // an older broker, which is then upgraded
+	w.changeImage(&metadata.RegisterBrokerRecord{}) // a Kafka broker, which is then upgraded
 	w.changeImage(&metadata.RegisterBrokerRecord{Features: []metadata.RecordFeature{{Name: metadata.TrashFeature, MaxSupportedVersion: 1}}})
 	w.changeImage(&metadata.TopicRecord{Name: ident.OffsetsTopic, TopicID: idOf("offsets")})
 	w.changeImage(&metadata.PartitionRecord{TopicID: idOf("offsets")})
@@ -56,7 +56,7 @@ func (w *trashWorld) changeImage(r metadata.Record) {
 		panic(err)
 	}
 	w.image = d.Image(0, 0)
-	w.config.Cluster.TopicOfOlderCommit = w.image.TopicOfOlderCommit
+	w.config.Cluster.TopicOfKafkaCommit = w.image.TopicOfKafkaCommit
 }
 
 // startEpoch raises the leader epoch of the group's partition of __consumer_offsets, and returns
@@ -66,10 +66,10 @@ func (w *trashWorld) startEpoch() int32 {
 	return w.image.Topic(ident.OffsetsTopic).Partitions[0].LeaderEpoch
 }
 
-// forgetOwners replaces the image by one without former owners, as the snapshot of an older broker
+// forgetOwners replaces the image by one without former owners, as the snapshot of a Kafka broker
 // would.
 func (w *trashWorld) forgetOwners() {
-	w.changeImage(&metadata.NoOpRecord{HasHadOlderBroker: true})
+	w.changeImage(&metadata.NoOpRecord{HasHadKafkaBroker: true})
 }
 
 func (w *trashWorld) create(name string, id metadata.UUID) {

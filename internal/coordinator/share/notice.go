@@ -15,8 +15,8 @@ import (
 // of its share partitions was reset or deleted.
 //
 // Kafka's protocol has no such request. So a notice is a ReadShareGroupStateSummary with
-// noticeEpoch as the leader epoch. Apache Kafka and earlier versions of gregor ignore that field,
-// and answer with a summary or NOT_COORDINATOR.
+// noticeEpoch as the leader epoch. Apache Kafka ignores that field, and answers with a summary or
+// NOT_COORDINATOR.
 //
 // A notice only makes the leader compare its state with the coordinator's. It does not drop the
 // state outright, because a late or repeated notice would then drop valid locks. If a notice is

@@ -9,8 +9,8 @@ import (
 )
 
 // These tagged fields carry Event.KeepPosition and Event.CoordinatorEpoch in the partitions of
-// InitializeShareGroupState and DeleteShareGroupState. Apache Kafka and earlier versions of gregor
-// ignore unknown tags. The numbers are far above the tags that Kafka assigns.
+// InitializeShareGroupState and DeleteShareGroupState. Apache Kafka ignores unknown tags. The
+// numbers are far above the tags that Kafka assigns.
 const (
 	keepPositionTag     = 10_000 // the value is empty
 	coordinatorEpochTag = 10_001 // the value is an int32

@@ -67,8 +67,8 @@ func (m *Machine) write(k Key, e *entry, w State, now int64, out *effects) {
 // the earlier ones can be deleted.
 //
 // The state may not fit into one record. The first offset ranges of the state then go into a
-// partial snapshot record, and the rest into update records. To Apache Kafka and earlier versions
-// of gregor, these look like an ordinary snapshot and ordinary updates.
+// partial snapshot record, and the rest into update records. To Apache Kafka, these look like an
+// ordinary snapshot and ordinary updates.
 //
 // A failover may keep the partial snapshot but lose the updates. If that snapshot replaced the
 // state, the acknowledgements in the other offset ranges would be lost. So Apply merges a partial

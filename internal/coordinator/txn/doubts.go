@@ -130,7 +130,8 @@ func (t *transaction) ruleOn(d Doubt) (_ Ruling, mayBeSame bool) {
 }
 
 // commitsAsV2 reports whether the last transaction was committed with transaction version 2. It
-// does not use t.history, which older releases do not store.
+// does not use t.history, which is missing in the records of Apache Kafka and of releases before
+// 0.4.0.
 //
 // If the cluster has transaction.version=0, the stored state does not say which version the client
 // used. Only version 1 transactions store a [Stint] for each partition, so a transaction without

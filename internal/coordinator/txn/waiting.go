@@ -2,9 +2,7 @@ package txn
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"gregor/internal/base/tagged"
 	"gregor/internal/coordinator"
 )
 
@@ -12,15 +10,6 @@ import (
 // flight. CONCURRENT_TRANSACTIONS would make the producer back off for much longer than the markers
 // take. So the coordinator postpones the producer's request until the markers are written, for at
 // most Config.MarkerWaitMs. To the producer, the wait looks like network latency.
-
-// ownConnectionTag is an empty tagged field of AddPartitionsToTxn, which only older releases send.
-const ownConnectionTag = 26492
-
-// HasOwnConnection reports whether a broker has sent the request on a connection that carries
-// nothing else, so that the coordinator may hold the request.
-func HasOwnConnection(req *kmsg.AddPartitionsToTxnRequest) bool {
-	return tagged.Has(&req.UnknownTags, ownConnectionTag)
-}
 
 // waiter is a request that the coordinator holds until a transaction's markers have been written.
 type waiter struct {

@@ -7,7 +7,7 @@
 //
 // The registration carries this information as supported features whose names end with the topic
 // name. These features are never finalized, and their range includes level 0. Every controller
-// therefore stores them, even one that runs Apache Kafka or an older release.
+// therefore stores them, even one that runs Apache Kafka.
 package schemausage
 
 import (
@@ -108,7 +108,7 @@ func ValidationSource(image *metadata.Image) (topic string, err error) {
 	for b := range image.Brokers() {
 		own := announcedTopic(b, validatesPrefix)
 		if own == "" {
-			return "", fmt.Errorf("broker %d runs Apache Kafka or an older release, or has %s, which is not supported. "+
+			return "", fmt.Errorf("broker %d runs Apache Kafka, or has %s, which is not supported. "+
 				"Upgrade it, remove that setting, or unregister the broker if it is gone", b.ID, OtherRegistryKey)
 		}
 		if topic != "" && own != topic {

@@ -17,7 +17,7 @@ import (
 )
 
 // ErrUnsupported means that the broker or the controller does not support the trash.
-var ErrUnsupported = errors.New("the broker or the active controller has no trash: it runs Apache Kafka or an older release")
+var ErrUnsupported = errors.New("the broker or the active controller has no trash: it runs Apache Kafka")
 
 const (
 	timeout      = 30 * time.Second

@@ -9,8 +9,8 @@ import (
 )
 
 // anyOrderTag is an empty tagged field of an ApiVersions request. It says that the sender matches
-// later responses by their correlation id. The peer need not confirm the field: Apache Kafka and
-// older releases ignore it and answer in order, which is one of the orders that the sender accepts.
+// later responses by their correlation id. The peer need not confirm the field: Apache Kafka
+// ignores it and answers in order, which is one of the orders that the sender accepts.
 const anyOrderTag = 26590
 
 // AcceptsAnyOrder reports whether a node has opened its connection with [Options.AnyOrder].

@@ -78,7 +78,6 @@ type Conn struct {
 	pool     wire.Pool
 	versions map[int16]versionRange // versions that the peer supports; set before Dial returns
 	gregor   bool                   // the peer runs gregor: it has sent GregorTag
-	tiering  bool                   // the peer supports tiered storage: it has sent TieringTag
 	offers   []int16                // keys of the gregor-only APIs that the peer supports
 
 	checksIdentity bool // the peer has sent ChecksIdentityTag

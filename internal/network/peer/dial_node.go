@@ -16,10 +16,10 @@ const ChecksIdentityTag = 26561
 // ErrWrongNode means that an address leads to a node with another id, or of another cluster.
 var ErrWrongNode = errors.New("another node answers")
 
-// DialNode is like Dial, but also checks who the peer is, as far as the peer can tell. A stale DNS
-// record may lead to another node, and that connection would never break by itself.
+// DialNode is like DialMember, but also checks who the peer is, as far as the peer can tell. A
+// stale DNS record may lead to another node, and that connection would never break by itself.
 func DialNode(ctx context.Context, clusterID string, nodeID int32, o Options) (*Conn, error) {
-	conn, err := Dial(ctx, o)
+	conn, err := DialMember(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -53,10 +53,9 @@ func (c *Conn) isAnotherNode(ctx context.Context, clusterID string, nodeID int32
 	return resp.(*kmsg.ApiVersionsResponse).ErrorCode == kerr.RebootstrapRequired.Code, nil
 }
 
-// controlsAnotherCluster sends a Fetch without topics to a controller of Apache Kafka or of an
-// older release. A controller compares the cluster id before it refuses that. DescribeCluster would
-// need the permission Alter, which brokers need not have, and Kafka 4.4 logs a stack trace when it
-// refuses a FetchSnapshot.
+// controlsAnotherCluster sends a Fetch without topics to a controller of Apache Kafka. A controller
+// compares the cluster id before it refuses that. DescribeCluster would need the permission Alter,
+// which brokers need not have, and Kafka 4.4 logs a stack trace when it refuses a FetchSnapshot.
 func (c *Conn) controlsAnotherCluster(ctx context.Context, clusterID string) (bool, error) {
 	if _, isController := c.Version(&kmsg.FetchSnapshotRequest{}); !isController {
 		return false, nil

@@ -43,8 +43,6 @@ type Identity struct {
 	Controller  bool     // the node has the controller role
 	ClockMs     int64    // the node's wall clock, in Unix milliseconds
 
-	// Older versions do not send the following fields.
-
 	// HasPast is set if the node's directories contain partitions, or show that the node has seen
 	// metadata before. That is possible even if the node has no metadata log.
 	HasPast bool
@@ -172,14 +170,11 @@ func (i *Identity) readFrom(b []byte) error {
 	i.WantsProblems, i.Leads, i.LostLeader = b[0]&8 != 0, b[0]&16 != 0, b[0]&32 != 0
 	i.CanTakeOver = b[0]&64 != 0
 	i.ClockMs, b = int64(binary.BigEndian.Uint64(b[1:])), b[9:]
-	if len(b) == 0 {
-		return nil // an older version, which does not send the remaining fields
-	}
-	return i.readOptionalFields(b)
+	return i.readFromVoters(b)
 }
 
-// readOptionalFields decodes Voters and the fields after it.
-func (i *Identity) readOptionalFields(b []byte) (err error) {
+// readFromVoters decodes Voters and the fields after it.
+func (i *Identity) readFromVoters(b []byte) (err error) {
 	if i.Voters, b, err = readIDs(b); err != nil {
 		return err
 	}

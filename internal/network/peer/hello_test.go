@@ -18,17 +18,6 @@ func TestHelloSurvivesARoundTrip(t *testing.T) {
 	}
 }
 
-// A Hello message from an older version ends after the ClockMs field. It must still decode, with
-// the later fields left empty.
-func TestHelloOfAnOlderVersionIsRead(t *testing.T) {
-	id := Identity{ClusterID: "c", NodeID: 2, HasLog: true, ClockMs: 5}
-	old := (&HelloResponse{Identity: id}).AppendTo(nil)[:2+1+4+16+16+1+8]
-	var resp HelloResponse
-	if err := resp.ReadFrom(old); err != nil || !reflect.DeepEqual(resp.Identity, id) {
-		t.Errorf("got %+v, %v, want %+v", resp.Identity, err, id)
-	}
-}
-
 // FuzzHello checks that decoding arbitrary bytes never panics, and that a decoded request survives
 // a round trip unchanged.
 func FuzzHello(f *testing.F) {

@@ -74,7 +74,7 @@ func TestConnectionToAnUnconfirmedPeerEndsWhenItsNameHasMoved(t *testing.T) {
 	}
 }
 
-func TestOlderPeerIsAskedInEveryWayThatItOffers(t *testing.T) {
+func TestKafkaPeerIsAskedInEveryWayThatItOffers(t *testing.T) {
 	offered := &kmsg.ApiVersionsResponse{Version: 3, ApiKeys: []kmsg.ApiVersionsResponseApiKey{
 		{ApiKey: int16(kmsg.ApiVersions), MaxVersion: 5}, {ApiKey: int16(kmsg.FetchSnapshot)}, {ApiKey: int16(kmsg.Fetch), MaxVersion: 12},
 	}}

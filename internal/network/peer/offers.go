@@ -12,9 +12,9 @@ import (
 // which the node serves.
 const offersTag = 26490
 
-// needsOffer marks a private request that older peers do not support. A peer closes the connection
-// when it receives an unknown request, so a marked request fails locally with ErrUnsupported unless
-// the peer has listed its key with Offer.
+// needsOffer marks a private request that Apache Kafka, and some listeners of gregor, do not serve.
+// A peer closes the connection when it receives an unknown request, so a marked request fails
+// locally with ErrUnsupported unless the peer has listed its key with Offer.
 type needsOffer interface{ NeedsOffer() }
 
 // Offer adds a tagged field to an ApiVersions response. The field lists the private API keys that

@@ -29,8 +29,8 @@ const softwareVersion = "4.4.0"
 // comes from gregor.
 const GregorTag = 26482
 
-// TieringTag is an empty tagged field of an ApiVersions response. It indicates that the node's
-// version supports tiered storage, whether or not the feature is enabled.
+// TieringTag is an empty tagged field of an ApiVersions response. Every gregor node must send it,
+// because a follower of release 0.4.0 otherwise ignores the log start offset of a tiered leader.
 const TieringTag = 26491
 
 // HasGregorTag reports whether an ApiVersions response contains the tagged field that identifies a
@@ -39,23 +39,17 @@ func HasGregorTag(resp *kmsg.ApiVersionsResponse) bool {
 	return tagged.Has(&resp.UnknownTags, GregorTag)
 }
 
-// LacksTiering reports whether the peer, which must be a broker, runs a version of gregor without
-// tiered storage. The oldest versions do not identify themselves as gregor. They are told apart
-// from Apache Kafka by their lack of the CreateDelegationToken API.
-func (c *Conn) LacksTiering() bool {
-	if c.gregor {
-		return !c.tiering
-	}
-	_, isApache := c.versions[int16(kmsg.CreateDelegationToken)]
-	return !isApache
-}
-
 // IsApacheController reports whether the peer is an Apache Kafka controller: it supports Vote, and
-// does not identify itself as gregor. The oldest gregor versions do not identify themselves either,
-// but they do not support Vote.
+// does not identify itself as gregor.
 func (c *Conn) IsApacheController() bool {
 	_, votes := c.versions[int16(kmsg.Vote)]
 	return votes && !c.gregor
+}
+
+// IsApacheBroker reports whether the peer is an Apache Kafka broker.
+func (c *Conn) IsApacheBroker() bool {
+	_, produces := c.versions[int16(kmsg.Produce)]
+	return produces && !c.gregor
 }
 
 // IsStarting reports whether the peer supports only ApiVersions, as a node does until its
@@ -78,7 +72,6 @@ func (c *Conn) negotiate(ctx context.Context) error {
 		return fmt.Errorf("ApiVersions: %w", err)
 	}
 	c.gregor = HasGregorTag(resp)
-	c.tiering = tagged.Has(&resp.UnknownTags, TieringTag)
 	c.checksIdentity = tagged.Has(&resp.UnknownTags, ChecksIdentityTag)
 	c.offers = offered(resp)
 	c.versions = make(map[int16]versionRange, len(resp.ApiKeys))

@@ -16,7 +16,7 @@ import (
 const refusalsTag = 26570
 
 // ErrNoTable means that a broker has ignored the question.
-var ErrNoTable = errors.New("it does not list its refusals, because it is Apache Kafka or an older gregor. Read its log")
+var ErrNoTable = errors.New("it does not list its refusals, because it is Apache Kafka. Read its log")
 
 // Answer has the rows of one broker that the asking user may see.
 type Answer struct {

@@ -492,8 +492,8 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s version %d: %w", wire.ErrShape, kmsg.NameForKey(h.Key), h.Version, err)
 	}
-	// The active controller may be Apache Kafka 4 or an older release, which would refuse an old
-	// version. Version Min means the same, because the fields that it adds have their defaults.
+	// The active controller may be Apache Kafka 4, which would refuse an old version. Version Min
+	// means the same, because the fields that it adds have their defaults.
 	if api.Enveloped && h.Version < api.Min {
 		req.SetVersion(api.Min)
 	}

@@ -1,9 +1,9 @@
 // Package interbroker connects the parts of a broker with their counterparts on other brokers.
 //
 // [Links] keeps one connection to each broker, and opens it on demand. A broker of this release
-// answers each request as soon as it can (docs/decisions, number 49). Apache Kafka and older
-// releases answer in order, so a slow request delays those behind it. Each kind of traffic
-// therefore has its own Links.
+// answers each request as soon as it can (docs/decisions, number 49). Apache Kafka answers in
+// order, so a slow request delays those behind it. Each kind of traffic therefore has its own
+// Links.
 //
 // [Transactions] carries the traffic between transaction coordinators and partition leaders:
 // markers, verifications, and two extensions of Kafka's protocol.

@@ -22,15 +22,15 @@ const hearingTimeout = txn.InquiryTimeout + time.Second
 // leader inquires about an open transaction if it may have missed the commit or abort marker.
 type hearing struct {
 	txn.Answer
-	anyOlder bool // a coordinator was not asked, because it runs Apache Kafka or an older gregor
+	anyKafka bool // a coordinator was not asked, because it runs Apache Kafka
 }
 
 // hear asks all transaction coordinators about open transactions whose markers a partition may have
 // missed. It waits until the state of each transaction is known, all coordinators have responded,
 // or hearingTimeout has passed. The callback sends one inquiry, and must not block.
 func hear(doubts []txn.Doubt, image *metadata.Image, ask func(int32, txn.Inquiry, chan<- txn.Answer)) hearing {
-	shards, anyOlder := coordinatorsIn(image)
-	h := hearing{txn.Answer{Rulings: map[int]txn.Ruling{}, Complete: shards[metadata.NoLeader] == nil}, anyOlder}
+	shards, anyKafka := coordinatorsIn(image)
+	h := hearing{txn.Answer{Rulings: map[int]txn.Ruling{}, Complete: shards[metadata.NoLeader] == nil}, anyKafka}
 	delete(shards, metadata.NoLeader)
 	answers := make(chan txn.Answer, len(shards))
 	for _, broker := range slices.Sorted(maps.Keys(shards)) {
@@ -59,13 +59,13 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	switch {
 	case h.Rulings[index] != txn.RuledNothing:
 		return h.Rulings[index]
-	case h.anyOlder && !d.MayBeSkipped:
-		// Some coordinators run an older release, and cannot be asked about open transactions. It
-		// is safe to assume that the transaction is still running, because its marker cannot have
-		// been missed. A coordinator omits a marker only if the partition is absent from the
-		// metadata, and this partition was present throughout the transaction.
+	case h.anyKafka && !d.MayBeSkipped:
+		// Some coordinators run Apache Kafka, and cannot be asked about open transactions. It is
+		// safe to assume that the transaction is still running, because its marker cannot have been
+		// missed. A coordinator omits a marker only if the partition is absent from the metadata,
+		// and this partition was present throughout the transaction.
 		//
-		// Do not wait for the remaining coordinators. They may be restarting for an upgrade, and
+		// Do not wait for the remaining coordinators. They may be restarting for a migration, and
 		// the wait would block the producer.
 		return txn.RuledRunning
 	case !h.Complete:
@@ -74,9 +74,9 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 	// accepted that transactions with an unknown outcome are aborted.
 	case d.FromTrash:
 		return txn.RuledAbort
-	// Some coordinators run a release that cannot be asked about open transactions. Assume that the
-	// transaction is running on one of them.
-	case h.anyOlder:
+	// Some coordinators run Apache Kafka, which cannot be asked about open transactions. Assume
+	// that the transaction is running on one of them.
+	case h.anyKafka:
 		return txn.RuledRunning
 	case isOverdue:
 		return txn.RuledAbort
@@ -88,24 +88,23 @@ func (h hearing) rulingOn(index int, d txn.Doubt, isOverdue bool) txn.Ruling {
 }
 
 // coordinatorsIn returns the partitions of __transaction_state, grouped by leader. It omits leaders
-// that run Apache Kafka or an older gregor, which cannot be asked about open transactions. anyOlder
-// is true if it has omitted any.
-func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyOlder bool) {
+// that run Apache Kafka, which cannot be asked about open transactions. anyKafka is true if it has
+// omitted any.
+func coordinatorsIn(image *metadata.Image) (shards map[int32][]int32, anyKafka bool) {
 	topic := image.Topic(ident.TransactionsTopic)
 	if topic == nil {
 		return nil, false
 	}
 	shards = map[int32][]int32{}
 	for i, p := range topic.Partitions {
-		// HasTrash serves as a version check. The release that can restore deleted topics is also
-		// the first that can be asked about open transactions.
+		// Only gregor announces the trash.
 		if b := image.Broker(p.Leader); b != nil && !metadata.HasTrash(b.Features) {
-			anyOlder = true
+			anyKafka = true
 		} else {
 			shards[p.Leader] = append(shards[p.Leader], int32(i))
 		}
 	}
-	return shards, anyOlder
+	return shards, anyKafka
 }
 
 // inquire sends q to the transaction coordinator on a broker, in the background. The channel

@@ -54,7 +54,7 @@ func TestAPartitionThatDoesNotExistYetHasAnUnknownStint(t *testing.T) {
 }
 
 func TestDuringAnUpgradeOnlyARecoveryWaitsForAllCoordinators(t *testing.T) {
-	h := hearing{anyOlder: true}
+	h := hearing{anyKafka: true}
 	for recovered, want := range map[bool]txn.Ruling{false: txn.RuledRunning, true: txn.RuledNothing} {
 		if got := h.rulingOn(0, txn.Doubt{MayBeSkipped: recovered}, false); got != want {
 			t.Errorf("recovered: %v; the ruling is %v, want %v", recovered, got, want)

@@ -32,7 +32,7 @@ type Transactions struct {
 
 	// Each kind of request has its own connections. A verification may wait for markers, so markers
 	// must never wait behind verifications, not even at the limit of a connection's pending
-	// requests. An older release answers in order, and may be slow to answer an inquiry.
+	// requests. Apache Kafka answers in order, and may be slow to answer an inquiry.
 	markers, verifications, inquiries *peer.Links
 	batches                           *verifyBatches
 

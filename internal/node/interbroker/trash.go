@@ -198,9 +198,9 @@ func (t *trashEnds) HoldsUpRestore(producerID int64, partitions []ident.TopicPar
 // store queues the commit or abort of a transaction that wrote to a deleted topic, so that the
 // controller saves it in the metadata. The caller must hold mu.
 //
-// The transaction normally waits until its outcome is saved. Older releases cannot save outcomes.
-// So once the metadata shows a node of such a release, the partition is marked EndsLost, and the
-// transaction stops waiting.
+// The transaction normally waits until its outcome is saved. Apache Kafka cannot save outcomes. So
+// once the metadata shows a Kafka node, the partition is marked EndsLost, and the transaction stops
+// waiting.
 func (t *trashEnds) store(end logreport.TxnEnd) {
 	if !t.unanswered[end] {
 		t.unanswered[end] = true

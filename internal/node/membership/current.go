@@ -80,7 +80,7 @@ func (g *Registration) askForEnd(ctx context.Context) (*logreport.MetadataEnd, e
 
 // awaitBarrier makes the controller write to the metadata log, and waits until this broker has
 // applied all earlier records. It is used when heartbeat responses do not say where the log ends:
-// in ZooKeeper mode, or if the controller runs Apache Kafka or an older gregor release.
+// in ZooKeeper mode, or if the controller runs Apache Kafka.
 func (g *Registration) awaitBarrier(ctx context.Context) error {
 	isPassed, err := g.barriers.next(ctx, g.Epoch())
 	if err != nil {

@@ -37,8 +37,9 @@ var cases = []startCase{
 	{"meta.properties is missing beside data", Serve, missingMetaProperties},
 	{"the node state is damaged", Serve, damagedNodeState},
 
-	// These rows check the controllers. See decide_quorum.go, decide_voters.go and
-	// decide_recovered.go.
+	// These rows check the controllers. See decide_quorum.go, decide_voters.go,
+	// decide_recovered.go and decide_outdated.go.
+	{"another node runs a release before 0.4.0", Refuse, outdatedNode},
 	{"a static voter without controller.quorum.voters", Refuse, staticVotersRemoved},
 	{"the old voters cannot confirm the new list", Refuse, votersReplaced},
 	{"this voter's own address has not been asked", Wait, ownAddressNotAsked},
@@ -57,6 +58,7 @@ var cases = []startCase{
 	{"a silent voter may have won the first election", Wait, firstElectionIsOpen},
 	{"the other first voters have not been asked", Wait, firstVotersNotAsked},
 	{"no controller has told the cluster id", Wait, clusterIDUnknown},
+	{"no controller has been asked", Wait, noControllerAsked},
 
 	// These rows check the data in ZooKeeper. See decide_zookeeper.go.
 	{"ZooKeeper has another cluster", Refuse, zooKeeperHasOtherCluster},
@@ -66,6 +68,7 @@ var cases = []startCase{
 	{"a disk was mounted or taken away during the start", Refuse, directoryChanged},
 	{"the metadata is not current", Wait, metadataNotCurrent},
 	{"the registered address has not been asked", Wait, registeredAddressNotAsked},
+	{"brokers of an unknown program have not been asked", Wait, unknownBrokersNotAsked},
 	{"a clone of a running broker", Refuse, cloneOfRunningBroker},
 	{"the only voter has older metadata", Refuse, onlyVoterHasOlderMetadata},
 	{"the controllers have older metadata", Wait, controllersHaveOlderMetadata},

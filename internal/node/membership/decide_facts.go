@@ -30,6 +30,10 @@ type Facts struct {
 
 	ZooKeeper *zk.Cluster // the cluster found in ZooKeeper; nil until ZooKeeper has been read
 
+	// Imported is true if a migration has just taken the cluster over from Apache Kafka's brokers
+	// on ZooKeeper. It has made the registrations of the other brokers, which are starting too.
+	Imported bool
+
 	// Joined is the id of the cluster that the node has decided to join, or "" before that
 	// decision. Once it is set, Decide no longer checks whether the metadata log may be opened.
 	Joined string
@@ -226,7 +230,7 @@ func (s *situation) statusOf(peers []Peer) string {
 // peersToAsk returns the nodes that this node must ask for their identity, with a Hello request, to
 // decide whether it may start.
 func (s *situation) peersToAsk() []Peer {
-	peers := append(s.controllers(), s.formerVoters()...)
+	peers := slices.Concat(s.controllers(), s.formerVoters(), s.unknownBrokers())
 	if own, ok := s.ownVoterAddress(); ok {
 		peers = append(peers, own)
 	}

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -69,10 +70,11 @@ var directoryExamples = []example{
 	{"log.dirs was reordered", "log.dirs=/b,/a", ranWith(1), refuses("set metadata.log.dir=/a")},
 	{"log.dirs was reordered, as advised", "log.dirs=/b,/a metadata.log.dir=/a", ranWith(1), serves("ours alone")},
 	{"log.dirs of a broker was reordered",
-		brokerOf3 + " log.dirs=/b,/a", ranWith(2, 3, 4), serves("ours", "/a has a metadata log that is not used")},
+		brokerOf3 + " log.dirs=/b,/a", all(ranWith(2, 3, 4), silent(2, 3, 4)), serves("ours", "/a has a metadata log that is not used")},
 	{"a broker's two disks were swapped", brokerOf3 + " log.dirs=/a metadata.log.dir=/b",
 		ranWith(2, 3, 4), refuses("/a has the metadata log and /b was a log directory")},
-	{"a broker's metadata log gets a new disk", brokerOf3 + " metadata.log.dir=/c", ranWith(2, 3, 4), serves("ours", "not used")},
+	{"a broker's metadata log gets a new disk", brokerOf3 + " metadata.log.dir=/c",
+		all(ranWith(2, 3, 4), silent(2, 3, 4)), serves("ours", "not used")},
 	{"two metadata logs", single, all(ranWith(1), withoutNodeState, secondLog), refuses("two metadata logs", "set metadata.log.dir")},
 	{"two metadata logs, and the node state knows which", single, all(ranWith(1), secondLog), serves("ours alone", "not used")},
 	{"the disk with the metadata is not mounted", single, all(ranWith(1), emptied("/a")),
@@ -94,7 +96,8 @@ var directoryExamples = []example{
 		d.Meta, d.State = nil, nil
 	})), serves("ours /b=b alone", "no meta.properties")},
 	{"the same, and the quorum remembers",
-		byThree, all(ranWith(1), logNames(1, 2, 3), withoutMeta, withoutNodeState), serves("ours /a=a", "no meta.properties")},
+		byThree, all(ranWith(1), logNames(1, 2, 3), withoutMeta, withoutNodeState, silent(2, 3)),
+		serves("ours /a=a", "no meta.properties")},
 	{"the same, and the registration remembers", brokerOf3, all(ranWith(2, 3, 4), withoutNodeState,
 		in("/b", func(d *Directory) { d.Meta = nil }), current()), serves("ours /b=b", "no meta.properties")},
 	{"the same, and nobody remembers",
@@ -144,8 +147,8 @@ var firstStartExamples = []example{
 	{"the power failed during the first election", ofThree, all(formatted, onlyCampaigned(2), answers(3, "ours", 1, 2, 3)), serves("ours")},
 	{"but a silent voter may have won it",
 		ofThree, all(formatted, onlyCampaigned(2), silent(3)), waits("may have won it", "start all voters")},
-	{"and an older version does not tell", ofThree, all(formatted,
-		answersAs(2, peer.Identity{NodeID: 2, ClusterID: "ours", Controller: true, HasLog: true}), answers(3, "ours", 1, 2, 3)),
+	{"and Apache Kafka does not tell", ofThree, all(formatted,
+		answersAs(2, peer.Identity{NodeID: noNodeID, ClusterID: "ours", Controller: true, HasLog: true}), answers(3, "ours", 1, 2, 3)),
 		serves("ours joining")},
 	{"also if it was formatted", ofThree, all(formatted, answers(2, "ours+log"), silent(3)), serves("ours joining")},
 	{"but it first tries all", ofThree, all(formatted, answers(2, "ours+log")), waits("3@c3:9093 (no answer yet)")},
@@ -168,8 +171,25 @@ var firstStartExamples = []example{
 	{"its cluster.id is not written unconfirmed", brokerOf3 + " cluster.id=ours", silent(2, 3, 4), waits("knows the cluster id")},
 }
 
+// withBroker2 restarts a broker on ZooKeeper, in a cluster that has another, unfenced broker.
+func withBroker2(features ...metadata.RecordFeature) change {
+	return all(onItsZooKeeper, current(having(&metadata.RegisterBrokerRecord{
+		BrokerID: 2, BrokerEpoch: 60, Features: features, EndPoints: []metadata.RecordEndpoint{{Name: "PLAINTEXT", Host: "b2", Port: 9092}},
+	})))
+}
+
 var quorumExamples = []example{
-	{"a restart waits for nobody", ofThree, ranWith(1, 2, 3), serves("ours")},
+	{"a restart asks the other voters", ofThree, ranWith(1, 2, 3), waits("first answer of a controller")},
+	{"one answer is enough", ofThree, all(ranWith(1, 2, 3), answers(2, "ours+log")), serves("ours")},
+	{"a restart does not wait for voters that are down", ofThree, all(ranWith(1, 2, 3), silent(2, 3)), serves("ours")},
+	{"a voter is outdated", ofThree, all(ranWith(1, 2, 3), answers(2, "ours+log"), fails("c3:9093", peer.ErrOutdated)),
+		refuses("upgrade all nodes to 0.4.0 first")},
+	{"a broker of an unknown program is registered", onZK, withBroker2(), waits("which program", "2@b2:9092")},
+	{"it is outdated", onZK, all(withBroker2(), fails("b2:9092", peer.ErrOutdated)), refuses("stop all nodes")},
+	{"it has ended", onZK, all(withBroker2(), fails("b2:9092", errors.New("connection refused"))), serves("ours")},
+	{"a migration has registered it", onZK, all(withBroker2(), func(f *Facts) { f.Imported = true }), serves("ours")},
+	{"a broker of 0.4.0 is not asked",
+		onZK, withBroker2(metadata.RecordFeature{Name: metadata.TrashFeature, MaxSupportedVersion: 1}), serves("ours")},
 	{"one voter is foreign", ofThree, all(ranWith(1, 2, 3), answers(3, "other+log")),
 		serves("ours", "3@c3:9093 (belongs to cluster other)")},
 	{"another node answers for a voter",
@@ -189,9 +209,9 @@ var quorumExamples = []example{
 	{"a single node whose file names another's address", onlyVoter, all(ranWith(1), answers(1, "other+log")), serves("ours alone")},
 	{"the addresses of two voters are swapped",
 		ofThree, answersAs(1, peer.Identity{NodeID: 2, Controller: true}), refuses("node 2 answers there")},
-	{"a voter cannot reach itself", ofThree, all(ranWith(1, 2, 3), silent(1)), serves("ours", "cannot connect to this node")},
+	{"a voter cannot reach itself", ofThree, all(ranWith(1, 2, 3), silent(1, 2, 3)), serves("ours", "cannot connect to this node")},
 
-	{"the quorum has grown, and the file is old", onlyVoter, all(ranWith(1), logNames(1, 2, 3)), serves("ours")},
+	{"the quorum has grown, and the file is old", onlyVoter, all(ranWith(1), logNames(1, 2, 3), silent(2, 3)), serves("ours")},
 	{"the other dynamic voters have moved to each other's addresses", byThree,
 		all(ranWith(1, 2, 3), logNames(1, 2, 3), answersAs(2, voterOfOurs(3)), answersAs(3, voterOfOurs(2))),
 		serves("ours", "node 3 answers there")},
@@ -203,9 +223,9 @@ var quorumExamples = []example{
 	{"a recovery has left only this voter", ofThree, all(ranWith(1, 2, 3), logNames(1)), serves("ours")},
 	{"the voters were replaced by bootstrap servers",
 		byThree, ranWith(1, 2, 3), refuses("set controller.quorum.voters=1@c1:9093,2@c2:9093,3@c3:9093 again")},
-	{"which a dynamic quorum allows", byThree, all(ranWith(1, 2, 3), logNames(1, 2, 3)), serves("ours")},
-	{"one voter was added", ofThree + ",4@c4:9093", ranWith(1, 2, 3), serves("ours old[1 2 3]")},
-	{"one voter was removed", ofTwo, ranWith(1, 2, 3), serves("ours old[1 2 3]")},
+	{"which a dynamic quorum allows", byThree, all(ranWith(1, 2, 3), logNames(1, 2, 3), silent(2, 3)), serves("ours")},
+	{"one voter was added", ofThree + ",4@c4:9093", all(ranWith(1, 2, 3), silent(2, 3, 4)), serves("ours old[1 2 3]")},
+	{"one voter was removed", ofTwo, all(ranWith(1, 2, 3), silent(2, 3, 4)), serves("ours old[1 2 3]")},
 	{"one of three names only itself", onlyVoter, ranWith(1, 2, 3), refuses("were [1 2 3], but the settings say [1]", recoverAdvice)},
 	{"the same with directories of a released version",
 		single, all(ranWith(1, 2, 3), withoutNodeState), refuses("were [1 2 3]", "1@HOST:PORT")},
@@ -214,7 +234,7 @@ var quorumExamples = []example{
 	{"three become five", ofFive,
 		all(ranWith(1, 2, 3), answers(2, "ours+log", 1, 2, 3), answers(4, "", 1, 2, 3, 4, 5)), waits("only [1] do")},
 	{"and a second old voter confirms it", ofFive, all(ranWith(1, 2, 3), answers(2, "ours+log", 1, 2, 3, 4, 5)), serves("ours old[1 2 3]")},
-	{"one becomes three", ofThree, ranWith(1), serves("ours newcomers[2 3] old[1]")},
+	{"one becomes three", ofThree, all(ranWith(1), silent(2, 3)), serves("ours newcomers[2 3] old[1]")},
 	{"and that is undone before an election", onlyVoter, all(ranWith(1), votedWith(1, 2, 3)), serves("ours alone")},
 	{"but not after one", onlyVoter, all(ranWith(1), votedWith(1, 2, 3), in("/a", func(d *Directory) {
 		d.MetadataLog.LastEpoch++

@@ -210,8 +210,8 @@ func (s *situation) quorumIsNew() bool {
 // anybodyHasPast reports whether this node, another controller, or a node that has contacted this
 // node may have seen metadata of a running cluster.
 func (s *situation) anybodyHasPast() bool {
-	// Older releases report neither HasPast nor Voters, so assume that they have seen metadata.
-	mayHavePast := func(who peer.Identity) bool { return who.HasPast || len(who.Voters) == 0 }
+	// Apache Kafka reports neither its id nor HasPast, so assume that it has seen metadata.
+	mayHavePast := func(who peer.Identity) bool { return who.HasPast || who.NodeID == noNodeID }
 	return s.past != nil || slices.ContainsFunc(s.matchingControllers(), mayHavePast) ||
 		slices.ContainsFunc(s.Callers, func(c Caller) bool { return c.HasPast })
 }

@@ -57,9 +57,9 @@ func (g *Registration) heartbeat(ctx context.Context, shutdown bool) (*kmsg.Brok
 // repeatUntilAnswered sends a heartbeat, repeats it up to three times per session timeout, and
 // returns the first response.
 //
-// Heartbeats share the connection to the controller with forwarded requests. Apache Kafka and older
-// releases answer in order, so a slow request such as AddRaftVoter can hold up a heartbeat's
-// response. The repeated heartbeats keep the broker's session alive during that wait.
+// Heartbeats share the connection to the controller with forwarded requests. Apache Kafka answers
+// in order, so a slow request such as AddRaftVoter can hold up a heartbeat's response. The repeated
+// heartbeats keep the broker's session alive during that wait.
 func (g *Registration) repeatUntilAnswered(ctx context.Context, shutdown, wantFence bool) (*kmsg.BrokerHeartbeatResponse, error) {
 	type answer struct {
 		req  *kmsg.BrokerHeartbeatRequest

@@ -32,7 +32,7 @@ type asker struct {
 func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
 	ctx, cancel := clock.WithSilenceLimit(ctx, helloTimeout)
 	defer cancel()
-	c, err := peer.Dial(ctx, peer.Options{
+	c, err := peer.DialMember(ctx, peer.Options{
 		Addr:             addr,
 		ClientID:         fmt.Sprintf("node-%d", a.self().NodeID),
 		Dial:             a.dial,
@@ -44,6 +44,9 @@ func (a asker) hello(ctx context.Context, addr string) (peer.Identity, error) {
 	defer c.Close()
 	if c.IsApacheController() {
 		return apacheIdentity(ctx, c)
+	}
+	if c.IsApacheBroker() { // It would close the connection, and log a stack trace.
+		return peer.Identity{}, fmt.Errorf("%s: a broker of Apache Kafka answers there", addr)
 	}
 	resp, err := c.Do(ctx, &peer.HelloRequest{From: a.self()})
 	if err != nil {

@@ -198,7 +198,7 @@ func (m *Member) CloseStartupServer() {
 // wait. After a migration, it ignores gregor-node.json and the stored broker epochs, which refer to
 // an earlier metadata log.
 func (m *Member) Imported(incarnation metadata.UUID) {
-	m.imported = incarnation
+	m.imported, m.facts.Imported = incarnation, !incarnation.IsZero()
 	m.facts.Disks = SurveyDisks(m.o.Disk, m.o.Live.Load())
 	if incarnation.IsZero() {
 		return

@@ -33,8 +33,8 @@ var ErrDamagedNodeState = errors.New("damaged file")
 // of the node stores the same state, except for DirectoryID. Comparing the copies reveals a
 // directory that is missing, or was restored from a backup.
 //
-// Apache Kafka and older releases of gregor do not update the file. So the node may have seen newer
-// metadata than the file says.
+// Apache Kafka does not update the file, nor did the releases before 0.3.0. So the node may have
+// seen newer metadata than the file says.
 type NodeState struct {
 	Version int `json:"version"`
 	// Sequence increases with each write of gregor-node.json. Each directory of the node has such a

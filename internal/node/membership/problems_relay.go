@@ -198,7 +198,7 @@ func (m *Member) askController(addr string) ([]health.Node, error) {
 	case who.ClusterID != "" && who.ClusterID != self.ClusterID:
 		return nil, errors.New("a node of another cluster answers at " + addr)
 	case len(who.Problems) == 0:
-		return nil, errors.New("it does not report its problems, because it is Apache Kafka or an older gregor")
+		return nil, errors.New("it does not report its problems, because it is Apache Kafka")
 	}
 	return health.DecodeNodes(who.Problems)
 }

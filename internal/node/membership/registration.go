@@ -136,8 +136,7 @@ func (g *Registration) Register(ctx context.Context) error {
 					ErrNodeInUse, g.id, waited.Round(time.Second))
 			}
 		case errors.Is(err, kerr.ClusterAuthorizationFailed):
-			// Retry, because a controller of an older release also returns this error until it has
-			// loaded the ACLs.
+			// Retry for a while, because an ACL that gives the permission may be on its way.
 			err = fmt.Errorf("broker %d lacks the permission ClusterAction; add its principal to super.users on all nodes: %w", g.id, err)
 			if time.Since(began) > timeout {
 				return err

@@ -15,8 +15,8 @@ import (
 
 const (
 	// leavingTag is an empty tagged field of DescribeCluster. In a request it asks whether the
-	// broker may be about to stop, and in the response it says yes. Older releases and Kafka ignore
-	// it, and so count as staying.
+	// broker may be about to stop, and in the response it says yes. Apache Kafka ignores it, and so
+	// counts as staying.
 	leavingTag = 26560
 	// intentLifetime frees the other nodes if no stop follows a claim. SIGTERM normally does at
 	// once.

@@ -90,7 +90,7 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 func (c *Groups) store(view *groupView) {
 	view.Topics = view.image
 	view.WasDeleted = view.image.WasDeleted
-	view.TopicOfOlderCommit = view.image.TopicOfOlderCommit
+	view.TopicOfKafkaCommit = view.image.TopicOfKafkaCommit
 	view.Mirrored = view.image.MirroredByID
 	view.Trashed = func(id metadata.UUID) *metadata.Topic {
 		t := view.image.Trashed(id)

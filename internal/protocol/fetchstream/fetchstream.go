@@ -2,8 +2,8 @@
 // The follower then keeps several Fetch requests waiting, and the leader answers each from where it
 // last sent. docs/decisions/0047-replication-as-a-stream.md gives the rules, and why they are safe.
 //
-// Apache Kafka and older versions of gregor ignore the field. A session is a stream only if its
-// first request and its first response both have it.
+// Apache Kafka ignores the field. A session is a stream only if its first request and its first
+// response both have it.
 package fetchstream
 
 import (

@@ -17,8 +17,7 @@ import (
 
 const readCommitted = 1
 
-// inspectForeign finds the lags at a leader that is Apache Kafka or an older gregor. ends has the
-// high watermarks.
+// inspectForeign finds the lags at a leader that is Apache Kafka. ends has the high watermarks.
 func (m *Meter) inspectForeign(
 	ctx context.Context, id int32, leader kmsg.Requestor, open map[ident.TopicPartition][]asked, ends request.Offsets,
 ) error {

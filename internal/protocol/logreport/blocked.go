@@ -7,7 +7,7 @@ import (
 )
 
 // blockedTag is the tagged field of BrokerHeartbeat by which a broker says that one of its
-// listeners refuses new connections. Controllers of Apache Kafka and of older versions ignore it.
+// listeners refuses new connections. Controllers of Apache Kafka ignore it.
 const blockedTag = 26512
 
 // SetListenerBlocked marks a heartbeat as that of a broker with a blocked listener.

@@ -9,8 +9,7 @@ import (
 )
 
 // metadataEndTag is the tagged field of BrokerHeartbeat with which a broker asks where the metadata
-// log ends. It is empty in the request. Apache Kafka, older releases, and controllers in ZooKeeper
-// mode ignore it.
+// log ends. It is empty in the request. Apache Kafka and controllers in ZooKeeper mode ignore it.
 const metadataEndTag = 26511
 
 // MetadataEnd is the last record that a controller has appended. It may not be committed yet.

@@ -7,6 +7,6 @@
 // Package replica sends the reports, and package controller decides; see docs/decisions/0026.
 //
 // The other information travels in tagged fields of BrokerRegistration, BrokerHeartbeat and
-// AlterPartition. Apache Kafka and older releases neither send nor read these fields, so each side
-// must work without them.
+// AlterPartition. Apache Kafka neither sends nor reads these fields, so each side must work without
+// them.
 package logreport

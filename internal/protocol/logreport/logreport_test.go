@@ -18,7 +18,7 @@ func example() *Request {
 }
 
 // Each message must survive encoding and decoding, even with extra bytes appended. A truncated
-// message must be refused, unless it ends where an older broker's request would.
+// message must be refused.
 func TestMessagesSurviveEncoding(t *testing.T) {
 	type message interface {
 		AppendTo([]byte) []byte
@@ -29,8 +29,8 @@ func TestMessagesSurviveEncoding(t *testing.T) {
 		{&Response{ErrorCode: -1, Tenure: 1 << 40}, new(Response)},
 	} {
 		b := c.sent.AppendTo(nil)
-		for n := range len(b) {
-			if c.got.ReadFrom(b[:n]) == nil && n != sizeWithoutEpochs(example()) {
+		for n := range len(bytes.TrimSuffix(b, []byte{tookTrashByte})) {
+			if c.got.ReadFrom(b[:n]) == nil {
 				t.Errorf("%d of %d bytes of %T were accepted", n, len(b), c.sent)
 			}
 		}
@@ -38,20 +38,6 @@ func TestMessagesSurviveEncoding(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(c.got, c.sent) {
 			t.Errorf("got %+v and %v, want %+v", c.got, err, c.sent)
 		}
-	}
-}
-
-// sizeWithoutEpochs is the size of a request as an older broker sends it.
-func sizeWithoutEpochs(r *Request) int { return headBytes + len(r.Logs)*logBytes }
-
-func TestRequestOfAnOlderBroker(t *testing.T) {
-	want := example()
-	b := want.AppendTo(nil)[:sizeWithoutEpochs(want)]
-	clear(want.Logs[2].Epochs[:])
-	got := new(Request)
-	err := got.ReadFrom(b)
-	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v and %v, want %+v", got, err, want)
 	}
 }
 
@@ -64,9 +50,6 @@ func FuzzRequest(f *testing.F) {
 			return
 		}
 		again := r.AppendTo(nil)
-		if len(b) == sizeWithoutEpochs(&r) {
-			again = again[:len(b)]
-		}
 		if !bytes.HasPrefix(b, again) {
 			t.Errorf("%x is decoded as %+v", b, r)
 		}

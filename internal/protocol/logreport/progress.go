@@ -26,7 +26,7 @@ const (
 )
 
 // AddTo adds p to a partition of an AlterPartition request. It uses a tagged field, which Apache
-// Kafka and older releases ignore.
+// Kafka ignores.
 func (p Progress) AddTo(change *kmsg.AlterPartitionRequestTopicPartition) {
 	b := make([]byte, progressBytes)
 	binary.BigEndian.PutUint64(b, uint64(p.EndOffset))

@@ -44,7 +44,7 @@ type Log struct {
 	// or 0 if there is no gap.
 	HoleEnd int64
 	// Epochs are the latest leader epochs that have records, the newest first. Unused entries have
-	// the epoch -1. All entries are zero if the broker runs an older release.
+	// the epoch -1.
 	Epochs [MaxEpochs]EpochStart
 }
 
@@ -76,7 +76,7 @@ type Request struct {
 	// broker reports none.
 	NextProducerID int64
 	Logs           []Log
-	Trash          TrashNews // Trash is encoded last, so that older controllers ignore it.
+	Trash          TrashNews
 }
 
 // Response is the answer to ReportLogs.
@@ -87,12 +87,10 @@ type Response struct {
 	// once in an epoch. The controller keeps the log states from ReportLogs requests only in
 	// memory. So a broker sends all of them again when Tenure changes.
 	Tenure int64
-	// TookTrash confirms that the controller has read Request.Trash, the broker's report about
-	// deleted topics that are still retained. Older controllers never set it.
-	TookTrash bool
 }
 
-// tookTrashByte is appended to an encoded Response if TookTrash is set.
+// tookTrashByte ends every encoded Response. A broker of release 0.4.0 repeats its Request.Trash
+// until it gets this byte.
 const tookTrashByte = 'T'
 
 var (
@@ -114,8 +112,7 @@ func (*Response) IsFlexible() bool             { return false }
 func (r *Response) RequestKind() kmsg.Request  { return &Request{Version: r.Version} }
 
 // The sizes of the encoded parts. All fields have a fixed size, and are encoded in the order of
-// their structs. The exception is Log.Epochs: the epochs of all logs follow after the last log,
-// where older controllers ignore them.
+// their structs. The exception is Log.Epochs: the epochs of all logs follow after the last log.
 const (
 	headBytes     = 4 + 8 + 8 + 4
 	logBytes      = 16 + 4 + 4 + 1 + 4 + 4 + 8 + 8
@@ -181,11 +178,7 @@ func (r *Request) ReadFrom(b []byte) error {
 }
 
 // readEpochs decodes the parts that follow the logs in a request: Log.Epochs and Request.Trash.
-// Older brokers send neither.
 func (r *Request) readEpochs(b []byte) error {
-	if len(b) == 0 {
-		return nil
-	}
 	if len(b) < len(r.Logs)*MaxEpochs*epochBytes {
 		return errInvalid
 	}
@@ -205,10 +198,7 @@ func (r *Request) readEpochs(b []byte) error {
 func (r *Response) AppendTo(b []byte) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(r.ErrorCode))
 	b = binary.BigEndian.AppendUint64(b, uint64(r.Tenure))
-	if r.TookTrash {
-		b = append(b, tookTrashByte)
-	}
-	return b
+	return append(b, tookTrashByte)
 }
 
 // ReadFrom decodes the response. It ignores bytes at the end, which a later version may add.
@@ -218,11 +208,9 @@ func (r *Response) ReadFrom(b []byte) error {
 	}
 	r.ErrorCode = int16(binary.BigEndian.Uint16(b))
 	r.Tenure = int64(binary.BigEndian.Uint64(b[2:]))
-	r.TookTrash = len(b) > responseBytes && b[responseBytes] == tookTrashByte
 	return nil
 }
 
 // NeedsOffer is a marker method. It tells package peer to send this request only to nodes that list
-// it in ApiVersions. Apache Kafka and older releases of gregor do not know the request, and would
-// close the connection.
+// it in ApiVersions. Apache Kafka does not know the request, and would close the connection.
 func (*Request) NeedsOffer() {}

@@ -9,7 +9,7 @@ import (
 )
 
 // unreachedTag is the tagged field of BrokerHeartbeat with the ids of the leaders to which a
-// follower cannot connect. Controllers of Apache Kafka and of older versions ignore it.
+// follower cannot connect. Controllers of Apache Kafka ignore it.
 const unreachedTag = 26510
 
 // SetUnreachedLeaders adds the ids of the leaders that this broker cannot reach to the tags of a

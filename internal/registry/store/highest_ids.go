@@ -23,7 +23,7 @@ import (
 // In two cases a client can receive an id that is not saved:
 //   - The controllers are down. Once a save has failed, clients no longer wait, and their ids are
 //     saved later.
-//   - The controllers run Apache Kafka or an older release, and never save ids.
+//   - The controllers run Apache Kafka, and never save ids.
 //
 // To cover these cases, the registry skips a range of ids after an unclean election.
 

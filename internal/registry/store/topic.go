@@ -46,8 +46,8 @@ func errOffline(topic string) error {
 }
 
 func errForeignLeader(l Leadership) error {
-	return fmt.Errorf("broker %d leads topic %s, and is Apache Kafka or an older gregor, through which the registry cannot write; "+
-		"finish the upgrade of that broker to this release of gregor, or give the topic another leader", l.Leader, l.Topic)
+	return fmt.Errorf("broker %d leads topic %s, and is Apache Kafka, through which the registry cannot write; "+
+		"finish the migration of that broker, or give the topic another leader", l.Leader, l.Topic)
 }
 
 // confirmNoTopic verifies that the topic does not exist, with a validate-only CreateTopics request

@@ -75,8 +75,7 @@ func (l *Log) sealForClose() error {
 //
 // No snapshot is needed if the log has no producers and is too short to have an index entry. The
 // next Open reads all batches of so short a log anyway. Other versions cope without the snapshot:
-// Apache Kafka assumes that a cleanly closed log without snapshots has no producers, and older
-// gregor releases rebuild the state from the records.
+// Apache Kafka assumes that a cleanly closed log without snapshots has no producers.
 func (l *Log) needsLastSnapshot() bool {
 	s := l.active()
 	s.mu.Lock()

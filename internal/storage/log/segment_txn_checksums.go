@@ -21,8 +21,8 @@ import (
 //	uint32 crc32c of the index (0 if there is none) XOR crc32c of the last batch's header
 //
 // The size alone does not identify a segment, which may have been truncated and refilled. The last
-// header does, because it contains an offset, a leader epoch and a checksum. Older releases omit
-// the header's checksum, so their entries never match.
+// header does, because it contains an offset, a leader epoch and a checksum. The entries that older
+// releases have stored lack the header's checksum, so they never match.
 //
 // An entry is used only if both the segment and the index match it. Otherwise the index is compared
 // with the batches. So a lost, damaged or stale file only costs time; it is never synced, and its

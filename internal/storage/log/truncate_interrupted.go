@@ -18,7 +18,7 @@ import (
 // failure could then bring back the removed records, even between new ones.
 //
 // truncatingFile itself needs no sync, because after a power failure Open sees the real content of
-// the disk. Its name ends in .tmp, so that older releases remove it too.
+// the disk.
 const truncatingFile = "gregor-truncating" + vfs.TmpSuffix
 
 // markTruncation creates truncatingFile, before a truncation changes any segment. It ignores a full

@@ -73,8 +73,7 @@ func (c *idleLeader) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResp
 	}
 }
 
-func (c *idleLeader) LacksTiering() bool { return false }
-func (c *idleLeader) Close()             { c.closed.Store(true) }
+func (c *idleLeader) Close() { c.closed.Store(true) }
 
 func TestIdleFetcherLearnsOfANewBrokerEpochAndOfADeletedTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -196,8 +196,6 @@ func (r servedRemote) Send(req kmsg.Request, done func(kmsg.Response, error)) {
 	r.requests <- func() { done(r.to.Serve(serialized(r.t, req)), nil) }
 }
 
-func (servedRemote) LacksTiering() bool { return false }
-
 func (r servedRemote) Close() { close(r.requests) }
 
 func TestStoreThatHangsDelaysNoOtherPartitionAndNoStop(t *testing.T) {

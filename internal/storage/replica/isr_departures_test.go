@@ -14,7 +14,7 @@ import (
 // The controller removes a follower from the ISR. Before the leader commits further records, it
 // must report its log position in an AlterPartition request and get a response.
 //
-// A controller of an older release responds without storing the position. The leader must then
+// A controller of Apache Kafka responds without storing the position. The leader must then
 // commit anyway, and repeat the report later in case a newer controller has taken over.
 func TestLeaderAsksBeforeItCommitsWithoutAFollower(t *testing.T) {
 	for name, records := range map[string]int32{"recorded": 1, "older controller": 0} {

@@ -162,7 +162,7 @@ func (m *Manager) replaceLost(p *Partition, mp *metadata.Partition) error {
 	// Report the loss, so that the controller takes the leadership and the ISR membership away from
 	// this replica. replaceLost runs again when that metadata change arrives.
 	if (!shownNow || mp.Leader != metadata.NoLeader) && !metadata.IsLostDir(dir) && m.reportsDirs() {
-		m.placements.report(p.key(), m.current.Load().LostDir())
+		m.placements.report(p.key(), metadata.DirLost)
 	}
 	if mp.Leader == m.o.NodeID || mp.Leader == metadata.NoLeader {
 		m.losses.report(p)

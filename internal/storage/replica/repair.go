@@ -333,7 +333,7 @@ func (m *Manager) leave(p *Partition, r *repairState) {
 		p.resign(m, &role{leaderID: now.leaderID, leaderEpoch: now.leaderEpoch, offline: true})
 		p.wakeClients()
 	}
-	m.placements.report(p.key(), m.current.Load().LostDir())
+	m.placements.report(p.key(), metadata.DirLost)
 }
 
 // copyAgain replaces a damaged log with an empty one, to be fetched from the leader again. It does

@@ -22,8 +22,6 @@ type clientOf struct {
 	b *testBroker
 }
 
-func (clientOf) LacksTiering() bool { return false }
-
 func (c clientOf) SendFetch(req *kmsg.FetchRequest, done func(*kmsg.FetchResponse, func(), error)) {
 	if !c.b.up {
 		done(nil, nil, errors.New("nobody listens"))

@@ -146,8 +146,8 @@ func (r *reports) answered(req *logreport.Request, sent []*Partition, resp *logr
 	r.err = err
 	switch {
 	case errors.Is(err, kerr.UnsupportedVersion):
-		// The controller runs Apache Kafka or an older gregor. Keep the reports, because the next
-		// controller may accept them.
+		// The controller runs Apache Kafka. Keep the reports, because the next controller may
+		// accept them.
 		r.notifyWaiters(nil)
 	case errors.Is(err, kerr.StaleBrokerEpoch):
 		r.notifyWaiters(fmt.Errorf("reporting the logs to the controller: %w", err))

@@ -106,7 +106,7 @@ func (t *trash) send() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		t.asked = false
-		if err == nil && resp.ErrorCode == 0 && resp.TookTrash {
+		if err == nil && resp.ErrorCode == 0 {
 			t.unsent = slices.Delete(t.unsent, 0, len(news.Logs))
 			m.wake()
 		}

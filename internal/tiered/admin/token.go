@@ -2,14 +2,11 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"gregor/internal/metadata/trash"
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
-	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
@@ -48,8 +45,6 @@ func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim o
 		return fmt.Errorf("%w: %s has no %s", owner.ErrNotYet, bucket.Store(), bucket.Prefix()+owner.ClaimName)
 	case claim.Cluster != c.Cluster:
 		return owner.NotOwnedError(bucket.Store(), bucket.Prefix(), claim)
-	case claim.Token.IsZero():
-		return c.CheckNewestSegments(ctx, bucket)
 	case c.tokens[claim.Token.ID]:
 		return nil
 	}
@@ -58,27 +53,4 @@ func (c *Catalog) CheckClaim(ctx context.Context, bucket *layout.Bucket, claim o
 		return err
 	}
 	return owner.BehindError(bucket.Store(), bucket.Prefix(), claim)
-}
-
-// CheckNewestSegments returns [owner.ErrBehind] if the remote store has segments that come after
-// the last ones recorded in __remote_log_metadata.
-func (c *Catalog) CheckNewestSegments(ctx context.Context, bucket *layout.Bucket) error {
-	return owner.CheckNewestSegments(ctx, bucket, c.Views(), func(ctx context.Context, p tiered.Partition) (catalog.View, error) {
-		err := c.Sync(ctx)
-		return c.View(p), err
-	})
-}
-
-// AreOlder reports whether all the given brokers run a release that cannot write a [catalog.Token],
-// the record that proves ownership of the remote store. Such releases also lack the trash for
-// deleted topics, so AreOlder tests for that.
-func (c Client) AreOlder(ctx context.Context, brokers []int32) bool {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	for _, id := range brokers {
-		if _, err := trash.List(ctx, c(id)); !errors.Is(err, trash.ErrUnsupported) {
-			return false
-		}
-	}
-	return len(brokers) > 0
 }

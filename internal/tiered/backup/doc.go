@@ -18,7 +18,7 @@
 //
 //	clusters/<id>/broker-<n>.json.gz   the latest file, replaced at each interval
 //	clusters/<id>/schemas-<n>-...      copies of the schemas topic, which files refer to
-//	clusters/<id>/kept-schemas-<n>-... second copies, which survive a downgrade
+//	clusters/<id>/kept-schemas-<n>-... second copies from release 0.4.0, no longer written
 //	generations/<id>/broker-<n>/...    generations and losses, never overwritten
 //
 // Start with [Writer.Run] and [Read].

@@ -34,7 +34,7 @@ type File struct {
 	At         time.Time `json:"at"`
 	IntervalMs int64     `json:"interval_ms"` // time between the broker's backups
 	// Generation numbers the versions of this broker's backup file. Each version is also stored as
-	// an immutable object under its number. Older releases leave it 0.
+	// an immutable object under its number. It is 0 in the files of release 0.3.0.
 	Generation int64 `json:"generation,omitempty"`
 
 	MetadataOffset int64   `json:"metadata_offset"`
@@ -66,8 +66,8 @@ type Topic struct {
 	Replicas   int16             `json:"replication_factor"`
 	Settings   map[string]string `json:"settings,omitempty"` // explicit settings, without defaults
 	// Inherited contains the retention and durability settings that the topic inherits from the
-	// broker. It overlaps with File.TopicDefaults, but is needed for older releases, which do not
-	// know File.TopicDefaults.
+	// broker. It overlaps with File.TopicDefaults, which the files of release 0.3.0 lack. A restore
+	// reads both.
 	Inherited map[string]string `json:"inherited,omitempty"`
 	Tiered    bool              `json:"tiered,omitempty"`
 	Deleted   time.Time         `json:"deleted,omitzero"` // when the broker noticed the topic's deletion

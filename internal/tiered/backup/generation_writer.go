@@ -148,8 +148,8 @@ func (w *Writer) readOthers(ctx context.Context) ([]*File, error) {
 
 func (w *Writer) putLoss(ctx context.Context, loss *Loss, others []*File) error {
 	// The other brokers' latest backup files still show the state before the data loss, so they
-	// must be preserved. Normally each broker keeps a numbered copy of its own file. A broker that
-	// runs an older release does not, and its file has Generation 0. Write the copy on its behalf.
+	// must be preserved. Normally each broker keeps a numbered copy of its own file. A file that
+	// release 0.3.0 has left has Generation 0, and no copy. Write the copy on its broker's behalf.
 	for _, f := range others {
 		if f.Generation != 0 {
 			continue

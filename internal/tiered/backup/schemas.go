@@ -37,15 +37,16 @@ type SchemasCopy struct {
 	At      time.Time `json:"at"` // when the copy was last known to be up to date
 }
 
-// schemasFolders returns the two folders in the remote store to which a broker uploads its backups
-// of the schemas topic. The paths are relative to the store's prefix, and lack the trailing topic
-// id.
-//
-// Each backup is written to both folders, to allow a downgrade to release 0.3.0. That release reads
-// only the first folder, and deletes the earlier backups in it. They survive in the second folder.
+// schemasFolder returns the folder in the remote store to which a broker uploads its backups of the
+// schemas topic. The path is relative to the store's prefix, and lacks the trailing topic id.
+func schemasFolder(cluster metadata.UUID, broker int32) string {
+	return owner.Cluster{MetadataTopic: cluster}.Key("", fmt.Sprint("schemas-", broker))
+}
+
+// schemasFolders returns all folders that may have a broker's backups of the schemas topic. Release
+// 0.4.0 has stored each backup in both, and some may be left only in the second.
 func schemasFolders(cluster metadata.UUID, broker int32) []string {
-	c := owner.Cluster{MetadataTopic: cluster}
-	return []string{c.Key("", fmt.Sprint("schemas-", broker)), c.Key("", fmt.Sprint("kept-schemas-", broker))}
+	return []string{schemasFolder(cluster, broker), owner.Cluster{MetadataTopic: cluster}.Key("", fmt.Sprint("kept-schemas-", broker))}
 }
 
 // segmentIn describes a backup of the schemas topic as a remote segment, so that it gets the same

@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
 	"gregor/internal/metadata"
+	"gregor/internal/storage/log"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered/inventory"
 	"gregor/internal/tiered/layout"
@@ -72,7 +74,8 @@ func TestSchemasAreCopiedOnlyWhenTheyChange(t *testing.T) {
 		kit.Must(t, writeAsLeader(t, w, 1, strings.Repeat("a", 3+n)))
 	}
 	generations := len(store.Keys(generationsFolder))
-	if keys := store.Keys(w.schemasFolders()[1]); len(keys) != 3*generations || generations > keptLatest+1 {
+	keys := store.Keys(schemasFolder(w.o.Cluster().MetadataTopic, 1))
+	if len(keys) != 3*generations || generations > keptLatest+1 {
 		t.Errorf("the store has %d objects of schemas for %d generations, want one segment for each of the latest", len(keys), generations)
 	}
 	listed, err := inventory.Take(t.Context(), bucket)
@@ -93,8 +96,8 @@ func TestGoodSchemasAreNotReplaced(t *testing.T) {
 }
 
 func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
-	// A backup makes 11 requests to the store. Fail each of them in turn.
-	const requests = 11
+	// A backup makes 8 requests to the store. Fail each of them in turn.
+	const requests = 8
 	for failing := 1; failing <= requests; failing++ {
 		store := storetest.NewMemory()
 		bucket := layout.New(store, layout.Options{})
@@ -115,7 +118,7 @@ func TestTheBackupHasWholeSchemasWhicheverRequestFails(t *testing.T) {
 		kit.Must(t, err)
 		kit.Must(t, writeAsLeader(t, w, 1, "ab"))
 		wantSchemas(t, bucket, "after the next backup", "ab")
-		if keys := store.Keys(w.schemasFolders()[0]); len(keys) != 6 {
+		if keys := store.Keys(schemasFolder(w.o.Cluster().MetadataTopic, 1)); len(keys) != 6 {
 			t.Errorf("the failure of request %d leaves %q", failing, keys)
 		}
 	}
@@ -143,11 +146,18 @@ func TestSchemasAreEncryptedLikeSegments(t *testing.T) {
 	}
 }
 
-func TestSchemasOutlastARollback(t *testing.T) {
+func TestSchemasAreReadFromTheSecondFolderOfRelease040(t *testing.T) {
 	store := storetest.NewMemory()
 	bucket := layout.New(store, layout.Options{})
 	w := writerOf(bucket, 1, 1)
 	kit.Must(t, writeAsLeader(t, w, 1, "a"))
-	kit.Must(t, store.Delete(t.Context(), store.Keys(w.o.Cluster().Key("", "schemas-1-"))...))
-	wantSchemas(t, bucket, "after an older release has deleted the copies that it does not name", "a")
+	folders := schemasFolders(w.o.Cluster().MetadataTopic, 1)
+	kit.Must(t, store.Delete(t.Context(), store.Keys(folders[0])...))
+	second := w.schemas.segmentIn(folders[1])
+	second.Size = 1
+	content := &log.SegmentCopy{Records: io.NopCloser(strings.NewReader("a"))}
+	content.Size = second.Size
+	_, err := bucket.Upload(t.Context(), second, content)
+	kit.Must(t, err)
+	wantSchemas(t, bucket, "with a copy only in the second folder", "a")
 }

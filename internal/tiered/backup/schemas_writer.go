@@ -19,10 +19,6 @@ import (
 // no backup refers to it any more. So even after a crash, every backup has its complete copy. A
 // broker never touches the copies of other brokers or clusters.
 
-func (w *Writer) schemasFolders() []string {
-	return schemasFolders(w.o.Cluster().MetadataTopic, w.o.Broker)
-}
-
 // saveSchemas backs up the schemas topic to the remote store if this broker is its leader, and sets
 // observed.Schemas. It skips the upload if this process has already uploaded the same content.
 // After a restart it always uploads, because the earlier upload may be encrypted with a key pair
@@ -51,28 +47,23 @@ func (w *Writer) uploadSchemas(ctx context.Context, observed *Observation, fresh
 	}
 	// Clean up the remote store soon, in case this upload fails and leaves objects behind.
 	w.untilThin = 0
-	for _, folder := range w.schemasFolders() {
-		err = w.o.Allow(ctx)
-		if err != nil {
-			return err
-		}
-		segment := fresh.segmentIn(folder)
-		segment.Size = int64(len(batches))
-		content := &log.SegmentCopy{Records: io.NopCloser(bytes.NewReader(batches))}
-		content.Size = segment.Size
-		_, err = w.o.Bucket.Upload(ctx, segment, content)
-		if err != nil {
-			return err
-		}
+	err = w.o.Allow(ctx)
+	if err != nil {
+		return err
 	}
-	return nil
+	segment := fresh.segmentIn(schemasFolder(w.o.Cluster().MetadataTopic, w.o.Broker))
+	segment.Size = int64(len(batches))
+	content := &log.SegmentCopy{Records: io.NopCloser(bytes.NewReader(batches))}
+	content.Size = segment.Size
+	_, err = w.o.Bucket.Upload(ctx, segment, content)
+	return err
 }
 
 // deleteOldSchemas deletes the uploaded copies of the schemas topic, including partial uploads,
 // that none of the kept backups refers to.
 func (w *Writer) deleteOldSchemas(ctx context.Context, kept []Generation) error {
 	var old []string
-	for _, folder := range w.schemasFolders() {
+	for _, folder := range schemasFolders(w.o.Cluster().MetadataTopic, w.o.Broker) {
 		for object, err := range objstore.List(ctx, w.store, w.o.Bucket.Prefix()+folder+"-") {
 			if err != nil {
 				return fmt.Errorf("listing %s: %w", w.store, err)

@@ -22,8 +22,7 @@ const writerTimeout = 4 * owner.DefaultLease
 // their __remote_log_metadata. A clone lacks that record, so either this call or the next
 // checkOwner fails.
 //
-// If no broker responds, challengeOwner fails, because the real owner may just be stopped. If the
-// checked cluster's release is too old to respond, checkRolledBack decides instead.
+// If no broker responds, challengeOwner fails, because the real owner may just be stopped.
 func (c *Check) challengeOwner(ctx context.Context) error {
 	deadline := time.Now().Add(writerTimeout)
 	for {
@@ -35,24 +34,8 @@ func (c *Check) challengeOwner(ctx context.Context) error {
 			return err
 		case answer == owner.Stuck:
 			return owner.ErrStuck
-		case c.client.AreOlder(ctx, c.cluster.Brokers):
-			return c.checkRolledBack(ctx)
 		case time.Now().After(deadline) || !clock.Sleep(ctx, time.Second/4):
 			return errors.Join(owner.ErrSilent, ctx.Err())
 		}
 	}
-}
-
-// checkRolledBack checks that a downgraded cluster owns the remote store, and is not a clone of the
-// owner. It compares the newest segments in the store with the cluster's remote segment metadata.
-//
-// Normally the owner is recognized by a token that its brokers keep renewing. That test fails after
-// a downgrade: older releases do not renew the token, so the owner and a clone may have the same
-// token.
-func (c *Check) checkRolledBack(ctx context.Context) error {
-	claim, err := owner.Read(ctx, c.bucket.Store(), c.Prefix)
-	if err != nil || !claim.HadWriters() {
-		return err
-	}
-	return c.catalog.CheckNewestSegments(ctx, c.bucket)
 }

@@ -1,14 +1,12 @@
 package check
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
 
 	"gregor/internal/metadata"
-	"gregor/internal/metadata/trash"
 	"gregor/internal/storage/log/logfile"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
@@ -18,8 +16,6 @@ import (
 	"gregor/internal/tiered/layout"
 	"gregor/internal/tiered/owner"
 	"gregor/test/kit"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
@@ -67,38 +63,14 @@ func TestSegmentsThatSomebodyMayNeedAreNotDeleted(t *testing.T) {
 	}
 }
 
-// release is a fake broker. It answers the request for the list of restorable deleted topics,
-// unless isOlder makes it act like a release without that feature.
-type release struct{ isOlder bool }
-
-func (r release) Request(context.Context, kmsg.Request) (kmsg.Response, error) {
-	resp := kmsg.NewPtrDescribeClusterResponse()
-	if !r.isOlder {
-		trash.PutList(resp, metadata.NewImage("same"))
-	}
-	return resp, nil
-}
-
-func TestNoOrphanIsDeletedUnlessAWriterAnswersOrAllBrokersAreOlder(t *testing.T) {
-	for older, want := range []error{owner.ErrSilent, owner.ErrSilent, nil} {
-		synctest.Test(t, func(t *testing.T) {
-			store := storetest.NewMemory()
-			_, err := owner.Replace(t.Context(), store, "", owner.Claim{},
-				owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, catalog.Token{})
-			kit.Must(t, err)
-			check := &Check{
-				Report:  Report{Orphans: []Orphan{{}}},
-				bucket:  layout.New(store, layout.Options{}),
-				client:  func(broker int32) kmsg.Requestor { return release{isOlder: int(broker) < older} },
-				cluster: &admin.Cluster{Brokers: []int32{0, 1}},
-			}
-			err = check.challengeOwner(t.Context())
-			if err != nil {
-				err = check.DeleteOrphans(t.Context())
-			}
-			if !errors.Is(err, want) {
-				t.Errorf("with %d older brokers of 2 the tool is told %v, want %v", older, err, want)
-			}
-		})
-	}
+func TestNoOrphanIsDeletedUnlessAWriterAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := storetest.NewMemory()
+		_, err := owner.Replace(t.Context(), store, "", owner.Claim{}, owner.Cluster{MetadataTopic: metadata.UUID{1: 1}}, catalog.Token{})
+		kit.Must(t, err)
+		check := &Check{Report: Report{Orphans: []Orphan{{}}}, bucket: layout.New(store, layout.Options{})}
+		if err := check.DeleteOrphans(t.Context()); !errors.Is(err, owner.ErrSilent) {
+			t.Errorf("the tool is told %v, want %v", err, owner.ErrSilent)
+		}
+	})
 }

@@ -36,7 +36,7 @@ func checksum(data []byte) uint32 { return crc32.Checksum(data, castagnoli) }
 //   - the CRC-32C of the manifest's segment description, of each index, and of each block of
 //     records;
 //   - optionally two lists, each preceded by its length: 64-bit producer ids and 32-bit leader
-//     epochs. Older releases skip them, and later releases may add more;
+//     epochs. Segments of release 0.3.0 lack them, and later releases may add more;
 //   - the CRC-32C of all preceding values.
 //
 // In an encrypted segment the values are encrypted too, because checksums reveal information about

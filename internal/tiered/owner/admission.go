@@ -52,11 +52,10 @@ type admission struct {
 	past  Past
 	owned Cluster // the cluster's identity when this process last had write access
 
-	silence        silence
-	failedReadings int
-	draft          draft
-	hasApplied     bool
-	applications   int
+	silence      silence
+	draft        draft
+	hasApplied   bool
+	applications int
 	// collisions counts this process's requests for write access that conflicted with another
 	// process's write. It is used only for stores without conditional writes.
 	collisions      int
@@ -269,7 +268,7 @@ func (g *Guard) join(ctx context.Context, claim Claim) (Claim, error) {
 		return Claim{}, g.notAdmittedError(claim)
 	}
 	if g.MayResume != nil {
-		if err := g.MayResume(ctx, claim, a.past, a.failedReadings); err != nil {
+		if err := g.MayResume(ctx, claim, a.past); err != nil {
 			return Claim{}, err
 		}
 	}

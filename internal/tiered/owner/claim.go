@@ -62,7 +62,14 @@ var (
 	ErrWaiting error = &specialError{ErrNotYet, "this broker waits to see whether other brokers with the ids of its cluster use the store"}
 
 	errNotAdmitted error = &specialError{ErrBehind, "the brokers that write to the store do not know this one, which may be a copy"}
+	errNoToken     error = &specialError{
+		ErrBehind, "gregor 0.3.0 has written " + ClaimName + ", which does not show whether this cluster is the owner or a copy of it; " +
+			"if it is the owner, run " + claimCommand,
+	}
 )
+
+// claimCommand lets a cluster that knows all segments of its store write there again.
+const claimCommand = "gregor tiered claim --own-topics --execute"
 
 // specialError matches a more general error in errors.Is, but has its own message.
 type specialError struct {
@@ -100,7 +107,7 @@ type Claim struct {
 	// that object does not exist.
 	Version string
 	// Token identifies a recent record in the owner's __remote_log_metadata. A clone of the cluster
-	// that was made earlier lacks this record. Token is zero if an older release wrote the object.
+	// that was made earlier lacks this record. Token is zero if release 0.3.0 wrote the object.
 	Token catalog.Token
 
 	moved time.Time // when Token was last replaced
@@ -129,8 +136,8 @@ func (c Claim) HasWriters() bool {
 }
 
 // HadWriters reports whether gregor/owner.json lists any broker process that has or had write
-// access. Tools and older releases write gregor/owner.json without this list, so the result is
-// false until the first broker adds itself.
+// access. Tools write gregor/owner.json without this list, so the result is false until the first
+// broker adds itself.
 func (c Claim) HadWriters() bool { return len(c.writers) > 0 }
 
 // HasApplicants reports whether a process has requested write access, and is waiting to be admitted
@@ -266,7 +273,10 @@ func NotOwnedError(store objstore.Store, prefix string, claim Claim) error {
 }
 
 // BehindError returns an error that wraps ErrBehind. It says that gregor/owner.json refers to a
-// record in __remote_log_metadata that this cluster does not have.
+// record in __remote_log_metadata that this cluster does not have, or to none at all.
 func BehindError(store objstore.Store, prefix string, claim Claim) error {
+	if claim.Token.IsZero() {
+		return errNoToken
+	}
 	return fmt.Errorf("%w: %s in %s names %s, which this cluster does not have", ErrBehind, prefix+ClaimName, store, claim.Token)
 }

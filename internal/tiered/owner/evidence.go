@@ -57,14 +57,11 @@ type Evidence struct {
 	// Registered reports whether a process is the one that is currently registered under its broker
 	// id.
 	Registered func(Process) bool
-	// BackupInterval is how often this broker writes its backup.
-	BackupInterval time.Duration
-	// IsOlderBackup reports whether the backup file at key was written by an older release.
-	IsOlderBackup func(ctx context.Context, store objstore.Store, key string) (bool, error)
 
-	// older watches for brokers of an older release that still write to the store. It needs no
+	// compared is true once compareOnce has a lasting result, which is in behind. They need no
 	// lock, because the Guard never calls Evidence concurrently.
-	older olderWatch
+	compared bool
+	behind   error
 }
 
 // Past records whether this process had write access to the remote store when it last read the
@@ -121,9 +118,14 @@ func (e *Evidence) MayClaim(ctx context.Context, cluster Cluster, past Past) (ha
 // when the processes that owner.json lists as writers have stopped or do not answer. The caller
 // must have verified that this cluster's __remote_log_metadata contains the ownership token from
 // owner.json.
-func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failedReadings int) error {
+func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past) error {
 	if claim.Token.IsZero() {
-		return e.checkOlderRelease(ctx, claim, failedReadings)
+		// Without a token and a list of writers, a clone cannot be told from its original, which
+		// may still run. Only the operator knows which of the two this cluster is.
+		if err := e.refuseCopy(ctx, errNoToken); err != nil {
+			return err
+		}
+		return e.compareOnce(ctx)
 	}
 	if !claim.HadWriters() {
 		// No broker has written to the store under this owner.json. A tool created it, so the
@@ -135,10 +137,7 @@ func (e *Evidence) MayResume(ctx context.Context, claim Claim, past Past, failed
 	if err := e.checkNotClone(ctx, claim, past); err != nil {
 		return err
 	}
-	if err := e.checkStoreIsCurrent(ctx, claim); err != nil {
-		return err
-	}
-	return e.checkOlderRelease(ctx, claim, failedReadings)
+	return e.checkStoreIsCurrent(ctx, claim)
 }
 
 func (e *Evidence) reachControllers(ctx context.Context) error {
@@ -262,7 +261,7 @@ func (e *Evidence) checkSegments(ctx context.Context, cluster Cluster, past Past
 	case !slices.ContainsFunc(segments, func(s tiered.Segment) bool { return s.Broker >= 0 }):
 		return fmt.Errorf("%w, but this cluster has its segments only from a restore", missing)
 	}
-	return e.compareOnce(ctx, "")
+	return e.compareOnce(ctx)
 }
 
 func (e *Evidence) findOne(ctx context.Context, keys []string) error {

@@ -1,10 +1,8 @@
 package owner
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,7 +11,6 @@ import (
 	"gregor/internal/base/vfs"
 	"gregor/internal/metadata"
 	"gregor/internal/storage/log/logfile"
-	"gregor/internal/storage/objstore"
 	"gregor/internal/storage/objstore/storetest"
 	"gregor/internal/tiered"
 	"gregor/internal/tiered/catalog"
@@ -30,13 +27,11 @@ func (c *stateCatalog) View(p tiered.Partition) (catalog.View, error) { return c
 // scene is the test fixture for a cluster that has segments in the remote store.
 type scene struct {
 	*site
-	bucket        *layout.Bucket
-	known         stateCatalog
-	files         Files
-	places        Places
-	image         *metadata.Image // may be nil
-	hasOwnBackups bool            // the backups were written by the current release
-	cutOff        atomic.Bool     // the broker cannot reach the controllers
+	bucket *layout.Bucket
+	known  stateCatalog
+	files  Files
+	places Places
+	cutOff atomic.Bool // the broker cannot reach the controllers
 }
 
 func newScene(t *testing.T) *scene {
@@ -74,25 +69,15 @@ func (s *scene) put(key string) {
 func (s *scene) upload(i int64)   { s.put(s.bucket.Keys(segmentAt(i)).Manifest) }
 func (s *scene) backUp(c Cluster) { s.put(c.Key("p/", "broker-1.json.gz")) }
 
-// registerOlder replaces s.image with metadata whose only broker runs an older release.
-func (s *scene) registerOlder(id int32, isFenced bool) {
-	delta := metadata.NewDelta(metadata.NewImage("same"))
-	if err := delta.Apply(&metadata.RegisterBrokerRecord{BrokerID: id, Fenced: isFenced}); err != nil {
-		s.t.Fatal(err)
-	}
-	s.image = delta.Image(1, 0)
-}
-
 func (s *scene) start() broker {
-	e := &Evidence{Bucket: s.bucket, Catalog: &s.known, BackupInterval: 30 * time.Second}
-	e.Image = func() *metadata.Image { return cmp.Or(s.image, metadata.NewImage("same")) }
+	e := &Evidence{Bucket: s.bucket, Catalog: &s.known}
+	e.Image = func() *metadata.Image { return metadata.NewImage("same") }
 	e.AwaitMetadata = func(context.Context) error {
 		if s.cutOff.Load() {
 			return errors.New("no controller answers")
 		}
 		return nil
 	}
-	e.IsOlderBackup = func(context.Context, objstore.Store, string) (bool, error) { return !s.hasOwnBackups, nil }
 	g := s.guard(1)
 	g.Self.Files = s.files
 	g.Self.Places = s.places
@@ -191,70 +176,27 @@ func TestAnOldCopyOfTheBucketIsNotTakenOver(t *testing.T) {
 
 const olderClaim = `{"version": 1, "cluster_id": "same", "metadata_topic_id": "AAEAAAAAAAAAAAAAAAAAAA", "lease_ms": 5000}`
 
-func TestACopyOfAClusterOfAnOlderReleaseIsRecognized(t *testing.T) {
+func TestAClaimWithoutATokenIsTakenUpOnlyWithTheOperatorsConsent(t *testing.T) {
 	for _, c := range []struct {
-		name                      string
-		rolledBack, hasMore, runs bool // state of the original cluster
-		want                      error
+		name                    string
+		anyDirectories, hasMore bool
+		want                    error
 	}{
-		{name: "an upgrade"},
-		{name: "an upgrade after a rollback", rolledBack: true},
-		{name: "newer segments", hasMore: true, want: ErrBehind},
-		{name: "newer segments after a rollback", rolledBack: true, hasMore: true, want: ErrBehind},
-		{name: "the original runs", runs: true, want: ErrBehind},
-		{name: "the original runs after a rollback", rolledBack: true, runs: true, want: ErrBehind},
+		{name: "the cluster may be a copy", want: errNoToken},
+		{name: "copies are allowed", anyDirectories: true},
+		{name: "copies are allowed, but the store has newer segments", anyDirectories: true, hasMore: true, want: ErrBehind},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withSegment(t, func(t *testing.T, s *scene) {
 				s.store.SetBytes("p/"+ClaimName, []byte(olderClaim))
-				if c.rolledBack {
-					upgraded := s.start()
-					upgraded.wantAfter(time.Minute, nil)
-					upgraded.stop()
+				if c.anyDirectories {
+					s.put("p/" + AnyDirectoriesName)
 				}
 				if c.hasMore {
 					s.upload(1)
 				}
-				s.backUp(first)
-				b := s.start()
-				for i := 0; c.runs && i < 3; i++ {
-					b.wantNoWritesFor(30 * time.Second)
-					s.backUp(first)
-				}
-				b.wantAfter(time.Minute, c.want)
+				s.start().wantAfter(10*time.Minute, c.want)
 			})
-		})
-	}
-}
-
-func TestOnlyTheBackupsOfThisClustersOlderBrokersMayGoOn(t *testing.T) {
-	for isFenced, want := range map[bool]error{true: ErrBehind, false: nil} {
-		withSegment(t, func(t *testing.T, s *scene) {
-			s.registerOlder(2, isFenced)
-			s.store.SetBytes("p/"+ClaimName, []byte(olderClaim))
-			s.backUp(first)
-			b := s.start()
-			for range 3 {
-				s.put(first.Key("p/", "broker-2.json.gz"))
-				time.Sleep(30 * time.Second)
-			}
-			b.wantAfter(0, want)
-		})
-	}
-}
-
-func TestAnOutageOfTheStoreDoesNotCountAsTheSilenceOfAnOlderRelease(t *testing.T) {
-	for _, outage := range []time.Duration{time.Second, time.Minute} {
-		withSegment(t, func(t *testing.T, s *scene) {
-			s.store.SetBytes("p/"+ClaimName, []byte(olderClaim))
-			s.backUp(first)
-			b := s.start()
-			time.Sleep(DefaultLease + 29*time.Second)
-			s.store.SetDown(storetest.ErrDown)
-			time.Sleep(outage)
-			s.store.SetDown(nil)
-			b.wantNoWritesFor(30 * time.Second)
-			b.wantAfter(time.Minute, nil)
 		})
 	}
 }
@@ -337,17 +279,6 @@ func TestAWriterAdmitsABrokerWithNewDisksForGood(t *testing.T) {
 	})
 }
 
-func TestFilesThatAreYoungerThanTheLastBackupOfAnOlderReleaseAreACopy(t *testing.T) {
-	withSegment(t, func(t *testing.T, s *scene) {
-		s.store.SetBytes("p/"+ClaimName, []byte(olderClaim))
-		s.backUp(first)
-		time.Sleep(2 * time.Second)
-		copied := &scene{site: s.copyTo(s.host), bucket: s.bucket, files: Files(fmt.Sprint("12.", time.Now().UnixNano()))}
-		copied.start().wantAfter(10*time.Minute, ErrCopiedFiles)
-		s.start().wantAfter(time.Minute, nil)
-	})
-}
-
 func TestABrokerWithoutControllersIsNotTheFirstWriterAfterATakeover(t *testing.T) {
 	withSegment(t, func(t *testing.T, s *scene) {
 		token, _ := s.tokens.NewToken(t.Context())
@@ -356,16 +287,6 @@ func TestABrokerWithoutControllersIsNotTheFirstWriterAfterATakeover(t *testing.T
 		}
 		s.cutOff.Store(true)
 		s.start().wantAfter(time.Minute, ErrNotYet)
-	})
-}
-
-func TestAnotherBrokerMayBeUpgradedFirstAfterARollback(t *testing.T) {
-	withSegment(t, func(t *testing.T, s *scene) {
-		two := s.site.start(2)
-		two.wantAfter(time.Minute, nil)
-		two.stop()
-		s.registerOlder(2, false)
-		s.start().wantAfter(time.Minute, nil)
 	})
 }
 
@@ -396,27 +317,4 @@ func TestABrokerWithANewAddressResumesOnlyInAFormerPlace(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestASnapshotIsBehindAnOriginalThatWasRolledBackAfterACrash(t *testing.T) {
-	withSegment(t, func(t *testing.T, s *scene) {
-		one := s.start()
-		one.wantAfter(time.Minute, nil)
-		one.crash()
-		s.upload(1)
-		s.backUp(first)
-		s.start().wantAfter(5*time.Minute, ErrBehind)
-	})
-}
-
-func TestACopyDoesNotCountOnARolledBackBrokerThatItHasNotFencedYet(t *testing.T) {
-	withSegment(t, func(t *testing.T, s *scene) {
-		two := s.site.start(2)
-		two.wantAfter(time.Minute, nil)
-		s.put(first.Key("p/", "broker-2.json.gz"))
-		two.stop()
-		s.hasOwnBackups = true
-		s.registerOlder(2, false)
-		s.start().wantNoWritesFor(fencingTime)
-	})
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"gregor/internal/base/vfs"
 	"gregor/internal/storage/objstore"
@@ -74,12 +73,6 @@ func (f Files) overlaps(other Files) bool {
 // gregor/owner.json (the claim argument) must list an earlier process with the same broker id and
 // the same files. That process must also have had the same address, or the same machine or mount.
 func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
-	// Skip the check if a broker that may write to the remote store has been downgraded. A broker
-	// that fails the check needs a running broker to grant it access, and older releases cannot do
-	// that. checkOlderRelease verifies that the downgraded broker is really running.
-	if e.hasRolledBackWriter(claim) {
-		return nil
-	}
 	refusal := ErrCopiedFiles
 	for _, w := range claim.writers {
 		// Look for this broker's entry with the same files. An entry has no files to compare if all
@@ -92,28 +85,15 @@ func (e *Evidence) checkFiles(ctx context.Context, claim Claim) error {
 		}
 		refusal = fmt.Errorf("%w (it was at %s)", ErrElsewhere, w.Address)
 	}
-	return e.refuseCopy(ctx, refusal, "gregor tiered claim --own-topics --execute")
+	return e.refuseCopy(ctx,
+		fmt.Errorf("%w; start the other brokers, or if the whole cluster has moved here for good, run %s", refusal, claimCommand))
 }
 
-// checkAgeOfFiles detects cloned log directories by the age of their files. If all files were
-// created after the cluster's last backup, they must be copies. This is the fallback for a
-// gregor/owner.json that an older release wrote, which has no inode numbers to compare.
-func (e *Evidence) checkAgeOfFiles(ctx context.Context, lastBackup time.Time) error {
-	limit := lastBackup
-	if limit.Nanosecond() == 0 {
-		limit = limit.Add(time.Second) // the store has truncated the time to whole seconds
-	}
-	mayBeOlder := func(o vfs.Origin) bool { return o.BornNs <= limit.UnixNano() }
-	if lastBackup.IsZero() || slices.ContainsFunc(e.Self.Files.origins(), mayBeOlder) {
-		return nil
-	}
-	return e.refuseCopy(ctx, ErrCopiedFiles, "gregor tiered claim --own-topics --force --execute")
-}
-
-func (e *Evidence) refuseCopy(ctx context.Context, refusal error, remedy string) error {
+// refuseCopy returns the refusal, unless the store has the marker [AnyDirectoriesName].
+func (e *Evidence) refuseCopy(ctx context.Context, refusal error) error {
 	_, _, err := e.Bucket.Store().Load(ctx, e.Bucket.Prefix()+AnyDirectoriesName)
 	if errors.Is(err, objstore.ErrNotFound) {
-		return fmt.Errorf("%w; start the other brokers, or if the whole cluster has moved here for good, run %s", refusal, remedy)
+		return refusal
 	}
 	return err
 }

@@ -12,8 +12,7 @@ import (
 )
 
 // claimVersion is the format version of gregor/owner.json, which records the cluster that owns the
-// remote store. Older releases reject any other version. They ignore storedClaim.Revision and the
-// fields after it, and never write them.
+// remote store. An object of release 0.3.0 lacks storedClaim.Revision and the fields after it.
 const claimVersion = 1
 
 type storedClaim struct {

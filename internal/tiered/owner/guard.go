@@ -46,9 +46,8 @@ type Options struct {
 	// [Evidence.MayClaim]. If it is nil, that is always allowed.
 	MayClaim func(ctx context.Context, cluster Cluster, past Past) (hasSegments bool, err error)
 	// MayResume decides whether this process may take over write access to the remote store from
-	// broker processes that have stopped; see [Evidence.MayResume]. It may be nil. failedReadings
-	// counts the failed reads of gregor/owner.json.
-	MayResume func(ctx context.Context, claim Claim, past Past, failedReadings int) error
+	// broker processes that have stopped; see [Evidence.MayResume]. It may be nil.
+	MayResume func(ctx context.Context, claim Claim, past Past) error
 	// Needed reports whether any topic uses tiered storage. If it is nil, true is assumed.
 	Needed func() bool
 	// Lease is how long gregor/owner.json is cached after a read. 0 means DefaultLease.

@@ -46,7 +46,6 @@ func (g *Guard) readClaim(ctx context.Context) (Claim, error) {
 		// Count the failure even if a later request has succeeded. The requests of other brokers
 		// may have hung too, so this time does not show that those brokers have stopped.
 		g.admission.silence.noteReading(began, err)
-		g.admission.failedReadings++
 		answer := laterAnswer.Load()
 		if answer == nil {
 			return claim, err

@@ -18,6 +18,7 @@ type refusal struct {
 var refusals = []refusal{
 	{ErrCopiedFiles, health.RemoteClusterBehind},
 	{ErrElsewhere, health.RemoteClusterBehind},
+	{errNoToken, health.RemoteClusterBehind},
 	{errNotAdmitted, health.RemoteClusterBehind},
 	{ErrBehind, health.RemoteClusterBehind},
 	{ErrNotOwner, health.RemotePrefixNotOwned},

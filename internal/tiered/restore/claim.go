@@ -72,13 +72,9 @@ const writerTimeout = 9 * owner.DefaultLease
 func (r *restorer) awaitWriter(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, writerTimeout)
 	defer cancel()
-	cluster, err := r.client.Describe(ctx)
-	if err == nil && r.client.AreOlder(ctx, cluster.Brokers) {
-		return
-	}
 	for ctx.Err() == nil {
 		claim, err := owner.Read(ctx, r.bucket.Store(), r.bucket.Prefix())
-		if err == nil && (claim.HadWriters() || claim.Token.IsZero()) {
+		if err == nil && claim.HadWriters() {
 			return
 		}
 		clock.Sleep(ctx, 100*time.Millisecond)
@@ -97,11 +93,9 @@ func (r *restorer) awaitWriter(ctx context.Context) {
 func (p *place) confirm(ctx context.Context, before Ownership, options ClaimOptions) (Ownership, error) {
 	claim := before.Claim
 	switch {
-	case claim.Token.IsZero() && options.Force:
-		return p.disown(ctx, claim)
 	case !claim.HadWriters():
-		// A tool or an older release wrote owner.json, and no broker has been listed in it as a
-		// writer. So there is no broker that could be asked to prove its write access.
+		// A tool wrote owner.json, and no broker has been listed in it as a writer. So there is no
+		// broker that could be asked to prove its write access.
 		return before, nil
 	case !options.Execute && (!claim.HasWriters() || claim.HasApplicants()):
 		return p.disown(ctx, claim)

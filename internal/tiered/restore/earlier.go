@@ -58,8 +58,8 @@ func (r *restorer) isLater(saved *backup.SavedSchemas) bool {
 // is being restored.
 //
 // A topic counts as old enough if it is in the backup of that time, or if it has a remote segment
-// from before that time. The backup alone may miss topics, because older releases and Apache Kafka
-// keep no history of backups.
+// from before that time. The backup alone may miss topics, because release 0.3.0 and Apache Kafka
+// have kept no history of backups.
 func (r *restorer) withoutLaterTopics(ctx context.Context, plan *Plan, all []*candidate) ([]*candidate, error) {
 	unsaved := slices.DeleteFunc(slices.Clone(all), func(c *candidate) bool { return c.saved != nil })
 	err := r.readManifests(ctx, unsaved)

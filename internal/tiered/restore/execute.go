@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/base/words"
@@ -238,10 +237,6 @@ func (r *restorer) endTransactions(ctx context.Context, partitions []*Partition)
 	})
 }
 
-// olderRefusal is the error message with which a controller of release 0.3.0 rejects
-// [metadata.RestoreFinished].
-const olderRefusal = metadata.RestoreKey + " can only be set when a topic is created"
-
 // release ends the restore of topics, so that they accept records and apply retention.
 func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 	return inventory.InParallel(ctx, len(topics), changesAtOnce, func(ctx context.Context, i int) error {
@@ -251,10 +246,6 @@ func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 		}
 		maps.Copy(settings, r.Settings)
 		err := r.client.AlterTopic(ctx, topics[i].Name, settings)
-		if err != nil && strings.Contains(err.Error(), olderRefusal) {
-			settings[metadata.RestoreKey] = metadata.RestoreDone
-			err = r.client.AlterTopic(ctx, topics[i].Name, settings)
-		}
 		if err != nil {
 			return fmt.Errorf("cannot end the restore of topic %s: %w", topics[i].Name, err)
 		}

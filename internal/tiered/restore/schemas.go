@@ -131,8 +131,8 @@ func (r *restorer) lackingSchemas(ctx context.Context, plan *Plan, sources []sch
 	s.from = present.end
 	s.Records = s.history.countFrom(s.from)
 	// The schema ids of the original cluster must not be assigned again. A field in the restore's
-	// CreateTopics requests reserves them, but older controllers ignore that field. So also reserve
-	// them with extra records in the schemas topic.
+	// CreateTopics requests reserves them, but only in the cluster metadata. So also reserve them
+	// with extra records in the schemas topic, for every registry that reads it.
 	//
 	// Skip this in a read-only restore, where the original cluster is still adding schemas. A later
 	// full restore must copy the added schemas to their original offsets, so these offsets must

@@ -39,7 +39,7 @@ const startsBytes = 32_000
 // planContinuation fills t.restore with the values that the restored topic starts with in the new
 // cluster: its topic id, leader epoch, next producer id and log start offsets.
 func (r *restorer) planContinuation(plan *Plan, t *Topic, id metadata.UUID) {
-	t.restore = metadata.Restore{TopicID: id, Starts: map[int32]int64{}, RefusesDone: true}
+	t.restore = metadata.Restore{TopicID: id, Starts: map[int32]int64{}}
 	lastEpoch := int64(-1)
 	lastProducer := r.backup.NextProducerID
 	for _, p := range t.Partitions {

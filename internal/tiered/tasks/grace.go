@@ -13,9 +13,9 @@ import (
 // segment's remote copy.
 //
 // When tiering is disabled, the leader deletes the remote copies, even of segments that are still
-// local. Apache Kafka and older releases do so without prior notice. Their deletion record may
-// reach __remote_log_metadata only after tiering was enabled again. A replica that was offline may
-// not even know that tiering was disabled.
+// local. Apache Kafka does so without prior notice. Its deletion record may reach
+// __remote_log_metadata only after tiering was enabled again. A replica that was offline may not
+// even know that tiering was disabled.
 //
 // If there is a risk of such a late deletion, the replica keeps a local segment for a grace period
 // (lateDeletion) beyond local retention. There are two cases:
@@ -26,7 +26,8 @@ import (
 //
 // A deletion record that has arrived is invisible until it is committed, which can take
 // indefinitely. So after the grace period, the replica appends a record of its own and waits for
-// the commit. After a restart it takes this step even if the former leader has been upgraded since.
+// the commit. After a restart it takes this step even if the former leader has moved to gregor
+// since.
 //
 // A restarted broker has two signs that tiering may have been disabled:
 //   - The topic has the setting remote.log.delete.on.disable.
@@ -35,10 +36,10 @@ import (
 //     setting was removed again.
 
 // LateDeletions holds the signs that another broker may still be deleting a partition's remote
-// segments. When tiering is disabled, Apache Kafka and older releases of gregor delete the segments
-// without prior notice. Their deletion records can reach __remote_log_metadata late.
+// segments. When tiering is disabled, Apache Kafka deletes the segments without prior notice. Its
+// deletion records can reach __remote_log_metadata late.
 type LateDeletions struct {
-	OldReplica     bool // a replica runs Kafka or a release that does not announce deletions
+	KafkaReplica   bool // a replica runs Kafka or a release that does not announce deletions
 	MayHaveBeenOff bool // the topic sets remote.log.delete.on.disable, to any value
 }
 
@@ -46,13 +47,13 @@ type LateDeletions struct {
 type grace struct {
 	mu     sync.Mutex // no other lock is acquired while mu is held
 	wasOff bool       // this process has seen tiering disabled
-	// lastOld is when a replica's broker was last seen running Apache Kafka or an older gregor
-	// (LateDeletions.OldReplica). That broker's deletion records can still reach
+	// lastKafka is when a replica's broker was last seen running Apache Kafka
+	// (LateDeletions.KafkaReplica). That broker's deletion records can still reach
 	// __remote_log_metadata for a while after its upgrade.
-	lastOld time.Time
-	dueEnd  int64     // local segments below this offset are in their grace period before deletion
-	since   time.Time // start of the grace period
-	began   time.Time // when this process first compared the log with __remote_log_metadata
+	lastKafka time.Time
+	dueEnd    int64     // local segments below this offset are in their grace period before deletion
+	since     time.Time // start of the grace period
+	began     time.Time // when this process first compared the log with __remote_log_metadata
 	// hadCopies is true if the partition had remote segments when this process first checked.
 	hadCopies bool
 
@@ -76,13 +77,13 @@ func (g *grace) waitedEnd(late LateDeletions, f facts, dueEnd int64) int64 {
 	if g.began.IsZero() {
 		g.began = time.Now()
 		g.hadCopies = f.view.Len() > 0
-		g.mayBePending.Store(late.OldReplica || late.MayHaveBeenOff)
+		g.mayBePending.Store(late.KafkaReplica || late.MayHaveBeenOff)
 	}
-	if late.OldReplica {
-		g.lastOld = time.Now()
+	if late.KafkaReplica {
+		g.lastKafka = time.Now()
 	}
 	looksSwitched := g.hadCopies && f.localStart == f.lineage.Start && time.Since(g.began) <= lateDeletion
-	if time.Since(g.lastOld) > lateDeletion || !late.MayHaveBeenOff && !g.wasOff && !looksSwitched {
+	if time.Since(g.lastKafka) > lateDeletion || !late.MayHaveBeenOff && !g.wasOff && !looksSwitched {
 		return dueEnd
 	}
 	g.mayBePending.Store(true)
@@ -109,7 +110,7 @@ func (t *Tasks) dueEnd(p *partition, l *log.Log, f facts) int64 {
 
 // commitLateDeletions waits until p's pending records in __remote_log_metadata are committed and
 // visible to this broker. They may say that remote segments were deleted. If p's leader runs Apache
-// Kafka or an older gregor, this broker has no other way to learn of those deletions.
+// Kafka, this broker has no other way to learn of those deletions.
 func (t *Tasks) commitLateDeletions(ctx context.Context, p *partition) error {
 	if !p.grace.mayBePending.Swap(false) {
 		return nil

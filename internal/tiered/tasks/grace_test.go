@@ -32,7 +32,7 @@ func TestLateDeletionOfALeaderThatWritesNoNoticeLosesNothing(t *testing.T) {
 			produce(1, 2, leader, follower)
 			pass(soon)
 			leader.b.stop()
-			follower.b.restartKnowing(LateDeletions{OldReplica: true, MayHaveBeenOff: test.hasSetting})
+			follower.b.restartKnowing(LateDeletions{KafkaReplica: true, MayHaveBeenOff: test.hasSetting})
 			if test.seesSwitch {
 				follower.configure(switchOff)
 			}
@@ -54,7 +54,7 @@ func TestLateDeletionOfALeaderThatWritesNoNoticeLosesNothing(t *testing.T) {
 }
 
 func TestLocalRetentionDoesNotWaitWhereNoDeletionCanLackItsNotice(t *testing.T) {
-	for _, late := range []LateDeletions{{OldReplica: true}, {MayHaveBeenOff: true}} {
+	for _, late := range []LateDeletions{{KafkaReplica: true}, {MayHaveBeenOff: true}} {
 		synctest.Test(t, func(t *testing.T) {
 			_, leader, _ := newPair(t)
 			produce(1, 1, leader)
@@ -70,8 +70,8 @@ func TestLocalRetentionDoesNotWaitWhereNoDeletionCanLackItsNotice(t *testing.T) 
 
 func TestDeletionWithoutANoticeThatStaysUncommittedLosesNothing(t *testing.T) {
 	for name, late := range map[string]LateDeletions{
-		"it outlasts the wait":    {OldReplica: true, MayHaveBeenOff: true},
-		"the setting was removed": {OldReplica: true},
+		"it outlasts the wait":    {KafkaReplica: true, MayHaveBeenOff: true},
+		"the setting was removed": {KafkaReplica: true},
 		"the leader was upgraded": {MayHaveBeenOff: true},
 	} {
 		inBubble(t, name, func(t *testing.T) {

@@ -22,8 +22,8 @@ import (
 // deletes nothing, so it is harmless if it is delayed itself.
 //
 // A notice is written as the metadata of a segment. It copies the first remote segment that still
-// exists locally, but has a special id and no objects in the store. Apache Kafka and older gregor
-// releases treat it as a failed upload.
+// exists locally, but has a special id and no objects in the store. Apache Kafka treats it as a
+// failed upload.
 //
 // The notice is open (CopyStarted) while replicas must keep their segments. The last record of the
 // deletion closes it (DeleteStarted).
@@ -46,8 +46,8 @@ func isNotice(s tiered.Segment) bool { return bytes.HasSuffix(s.ID[:], []byte(no
 // The announcement tells the replicas to keep their local copies of these segments. So it is needed
 // only if the remote segments overlap the local log.
 func needsNotice(f facts) bool {
-	// If there is no notice yet, write one even if the deletion has begun. Apache Kafka and older
-	// releases begin deletions without a notice.
+	// If there is no notice yet, write one even if the deletion has begun. Apache Kafka begins
+	// deletions without a notice.
 	hasNone := len(noticesOf(f.view)) == 0
 	for s := range f.view.Reaching(f.lineage.Start) {
 		if hasNone || s.State != tiered.DeleteStarted && !isNotice(s) {

@@ -338,7 +338,7 @@ var mirrors = []mutation{{
 	pkg:  "test/features/mirror",
 	test: "TestASourceThatNeverAnswersFailsTheCreation",
 }, {
-	name: "a copy leaves the trash beside an older broker",
+	name: "a copy leaves the trash beside a Kafka broker",
 	file: "controller/trash_restore.go",
 	old:  "metadata.MirroredOf(settings).IsClosed()",
 	new:  "false",

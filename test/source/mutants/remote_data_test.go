@@ -80,20 +80,6 @@ var remoteData = []mutation{{
 	pkg:  "internal/tiered/tasks",
 	test: "TestLargeDeletionEndsInAFlakyStore",
 }, {
-	name: "a follower takes the start of an old leader",
-	file: "storage/replica/fetcher/old_leader.go",
-	old:  "answer.LogStartOffset = fp.Start",
-	new:  "",
-	pkg:  "internal/storage/replica",
-	test: "TestTieredFollowerTakesTheRecordsOfAnOldLeaderButNotItsStart",
-}, {
-	name: "a follower continues at the start of an old leader",
-	file: "storage/replica/fetcher/ask.go",
-	old:  "case m.distrustsStart(fp, start):",
-	new:  "case false:",
-	pkg:  "internal/storage/replica",
-	test: "TestTieredFollowerDoesNotContinueAtTheStartOfAnOldLeader",
-}, {
 	name: "a restore starts above the segments of a drill",
 	file: "tiered/restore/partition.go",
 	old:  "slices.ContainsFunc(before, source.isRecorded)",

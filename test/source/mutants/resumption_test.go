@@ -143,10 +143,10 @@ var resumption = []mutation{{
 	pkg:  "internal/storage/log",
 	test: "TestOverruledStartOutlastsRestarts",
 }, {
-	name: "a rollback deletes the schemas of earlier generations",
+	name: "overlook the second folder of schemas",
 	file: "tiered/backup/schemas.go",
 	old:  "if !layout.IsLost(err) {",
 	new:  "if true {",
 	pkg:  "internal/tiered/backup",
-	test: "TestSchemasOutlastARollback",
+	test: "TestSchemasAreReadFromTheSecondFolderOfRelease040",
 }}

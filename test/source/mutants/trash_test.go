@@ -80,7 +80,7 @@ var trash = []mutation{
 	{"let a former coordinator store an end", "node/interbroker/trash.go",
 		" || own.Leader != t.nodeID", "",
 		"internal/node/interbroker", "TestAFormerCoordinatorStoresNoEnd"},
-	{"refuse deletions for an older broker that is down", "controller/trash.go",
+	{"refuse deletions for a Kafka broker that is down", "controller/trash.go",
 		"!b.Fenced && ", "",
 		"internal/controller", "TestADeletionIsRefusedWhileABrokerHasNoTrash"},
 	{"drop parked offsets after a snapshot without the trash", "coordinator/group/trash.go",

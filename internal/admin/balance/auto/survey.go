@@ -68,10 +68,10 @@ func leftovers(image *metadata.Image) (found []string) {
 	return found
 }
 
-// errOtherProgram means that a broker runs Apache Kafka or an older gregor. Automatic balancing
-// waits then, because during a migration or upgrade brokers may be empty or stopped on purpose.
+// errOtherProgram means that a broker runs Apache Kafka. Automatic balancing waits then, because
+// during a migration brokers may be empty or stopped on purpose.
 var errOtherProgram = errors.New(
-	"it runs Apache Kafka or an older gregor; automatic balancing begins when the migration or upgrade is complete")
+	"it runs Apache Kafka; automatic balancing begins when the migration is complete")
 
 // surveyBroker asks a broker for its log directories, and adds the nearly full ones to s.
 func (w *worker) surveyBroker(b *metadata.Broker, s *policy.Survey) error {

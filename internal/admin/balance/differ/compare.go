@@ -74,7 +74,7 @@ func (t Topic) harm(expiryKey string, from, to Broker) *plan.Harm {
 	}
 	if config.IsProtected(t) && !to.Protects {
 		return &plan.Harm{
-			Has:    "Apache Kafka or an older release, which ignores " + config.DeletionProtectionKey,
+			Has:    "Apache Kafka, which ignores " + config.DeletionProtectionKey,
 			Remedy: "Upgrade it, or remove that setting from the topic.",
 		}
 	}

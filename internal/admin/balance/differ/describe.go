@@ -57,8 +57,7 @@ func Tell(live *config.Live, store *setup.Identity, question, answer *kmsg.Tags)
 }
 
 // Told reads a broker's retention and remote store settings from the tagged fields of a
-// DescribeLogDirs response. ok is false for Apache Kafka and older releases, which do not send
-// them.
+// DescribeLogDirs response. ok is false for Apache Kafka, which does not send them.
 func Told(answer *kmsg.Tags) (b Broker, ok bool) {
 	text, _ := tagged.Value(answer, brokerTag)
 	ok = json.Unmarshal(text, &b) == nil

@@ -11,8 +11,7 @@ import (
 
 // differences compares the settings of this broker, whose id is self, with those of the other
 // running brokers. It returns a problem for each setting on which this broker is in the minority,
-// or tied. It ignores brokers that do not publish their settings: Apache Kafka and older gregor
-// releases.
+// or tied. It ignores brokers that do not publish their settings: those of Apache Kafka.
 func differences(image *metadata.Image, self int32) (found []health.Problem) {
 	var own profile
 	var all []profile

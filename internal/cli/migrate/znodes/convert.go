@@ -50,7 +50,7 @@ func convert(znodes zk.Znodes, settings *config.Values, standbys map[int32]zk.St
 		}
 	}
 	// The brokers follow the topics, so that the image sees that the earlier leader epochs had
-	// ended before they registered. See metadata.Image.TopicOfOlderCommit.
+	// ended before they registered. See metadata.Image.TopicOfKafkaCommit.
 	c.registrations()
 	for _, name := range c.below("/config") {
 		c.config(name)

@@ -124,7 +124,7 @@ type identity struct {
 func (o *Options) identify(ctx context.Context, addr string) (identity, error) {
 	ctx, cancel := clock.WithSilenceLimit(ctx, 2*o.connectTimeout())
 	defer cancel()
-	conn, err := peer.Dial(ctx, o.peerOptions(addr))
+	conn, err := peer.DialMember(ctx, o.peerOptions(addr))
 	if err != nil {
 		return identity{}, err
 	}
@@ -139,11 +139,9 @@ func (o *Options) identify(ctx context.Context, addr string) (identity, error) {
 	return identity{Identity: resp.(*peer.HelloResponse).Identity}, nil
 }
 
-// isVoter reports whether the ids that a process has reported match the voter v. A zero directory
-// id matches any directory id. The reason is that an older release which has just formatted its
-// directory reports zero until its next restart.
+// isVoter reports whether the ids that a process has reported match the voter v. A voter without a
+// directory id matches any directory.
 func (o *Options) isVoter(who identity, v journal.Voter) bool {
-	none := journal.DirectoryID{}
-	sameDirectory := who.DirectoryID == v.DirectoryID || who.DirectoryID == none || v.DirectoryID == none
+	sameDirectory := who.DirectoryID == v.DirectoryID || v.DirectoryID == journal.DirectoryID{}
 	return who.apache || who.ClusterID == o.ClusterID && who.NodeID == v.ID && sameDirectory
 }

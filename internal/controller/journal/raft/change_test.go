@@ -114,7 +114,9 @@ func TestOnlyARequestMakesAnObserverAVoter(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.Handle(&MessageRequest{From: 1, To: addedVoter.ID, ToDirectory: addedVoter.DirectoryID, Messages: [][]byte{data}})
+		m.Handle(&MessageRequest{
+			From: 1, To: addedVoter.ID, ToDirectory: addedVoter.DirectoryID, Messages: [][]byte{data}, Offsets: make([]Offsets, 1),
+		})
 		_, observer := m.current()
 		if got, want := observer != nil, kind == pb.MsgPreVoteResp; got != want {
 			t.Fatalf("after %s the node is an observer: got %v, want %v", kind, got, want)

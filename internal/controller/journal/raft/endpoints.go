@@ -156,8 +156,8 @@ func (s *links) updateEndpoints(ctx context.Context, view quorumView, set metalo
 		return s.requestUpdate(ctx, view.leader, view.epoch, own)
 	}
 	// No leader is known, so send the request to every voter. This voter cannot just wait to hear
-	// from the leader. Its address may have changed, and a leader that runs an earlier gregor
-	// release contacts only the old address.
+	// from the leader. Its address may have changed, and a leader that runs Apache Kafka contacts
+	// only the old address.
 	err := fmt.Errorf("%w: no leader is known", journal.ErrNotLeader)
 	for _, v := range set.Others(e.o.NodeID) {
 		if s.requestUpdate(ctx, v.ID, view.epoch, own) == nil {

@@ -64,8 +64,6 @@ type followedLeader struct {
 	// ownEpoch is true if the leader has reported that its high watermark covers a batch of its own
 	// epoch.
 	ownEpoch bool
-	// idle counts the leader's heartbeats since its last append.
-	idle int
 }
 
 type refusedLeader struct {
@@ -83,11 +81,6 @@ const (
 	// deferTicks limits an extra check in elections after a restart. During this time, a candidate
 	// gets this node's vote only if it has all records that other nodes report as committed.
 	deferTicks = 5 * electionTicks
-	// idleHeartbeats is the number of consecutive heartbeats after which a follower assumes that it
-	// has the leader's whole log. A leader with more entries would have sent an append instead.
-	// This guess is needed only for leaders of older releases, which do not report their high
-	// watermark.
-	idleHeartbeats = 3
 )
 
 // openGuard initializes e.guard, which keeps this voter from following a leader that lacks
@@ -291,8 +284,8 @@ func (e *eventLoop) admitsLeader(m *pb.Message, at Offsets) (bool, error) {
 		return false, nil
 	}
 	if m.GetType() == pb.MsgHeartbeat && at.Report == nil {
-		// A heartbeat from an older release carries only the commit offset.
-		last.End, matches = at.Commit, at.Commit <= e.log.EndOffset()
+		// A heartbeat that stands for a request of an Apache Kafka leader describes no batch.
+		matches = false
 	}
 	e.noteLeader(m, at, matches && last.End >= e.requiredEnd())
 	return true, nil
@@ -351,21 +344,8 @@ func (e *eventLoop) noteLeader(m *pb.Message, at Offsets, confirms bool) {
 	if confirms {
 		delete(e.guard.refused, nodeID(m.GetFrom()))
 	}
-	switch {
-	case at.Report != nil:
-		if at.Report.HighWatermark > l.committed {
-			l.committed, l.ownEpoch = at.Report.HighWatermark, true
-		}
-	case m.GetType() == pb.MsgHeartbeat:
-		// The commit index in a heartbeat may be below the leader's high watermark, because Raft
-		// caps it at the last entry that this follower has acknowledged. So use it only after
-		// several heartbeats without an append, when this follower has presumably caught up.
-		l.idle++
-		if l.idle >= idleHeartbeats {
-			l.committed = max(l.committed, at.Commit)
-		}
-	default:
-		l.committed, l.idle = max(l.committed, at.Commit), 0
+	if at.Report != nil && at.Report.HighWatermark > l.committed {
+		l.committed, l.ownEpoch = at.Report.HighWatermark, true
 	}
 }
 

@@ -28,12 +28,7 @@ type scene struct {
 	t      *testing.T
 	nowMs  int64
 	voters []*sceneVoter
-	// older simulates an older release by removing fields from the Raft messages:
-	//   - "" removes nothing.
-	//   - "reports" removes the Report, which describes the sender's log.
-	//   - "offsets" removes the whole Offsets field, which contains the Report.
-	older string
-	drop  func(r *MessageRequest, m *pb.Message) bool // selects the messages to lose; may be nil
+	drop   func(r *MessageRequest, m *pb.Message) bool // selects the messages to lose; may be nil
 }
 
 type sceneVoter struct {
@@ -46,12 +41,8 @@ type sceneVoter struct {
 	*keeper
 }
 
-// versions lists the values of scene.older to test: the current release, and two older ones whose
-// Raft messages have fewer fields.
-var versions = []string{"", "reports", "offsets"}
-
-func newScene(t *testing.T, older string) (s *scene, a, b, c *sceneVoter) {
-	s = &scene{t: t, nowMs: 1_700_000_000_000, older: older}
+func newScene(t *testing.T) (s *scene, a, b, c *sceneVoter) {
+	s = &scene{t: t, nowMs: 1_700_000_000_000}
 	set := []journal.Voter{{ID: 0}, {ID: 1}, {ID: 2}}
 	for _, v := range set {
 		s.voters = append(s.voters, &sceneVoter{s: s, disk: vfstest.NewMem(nil), o: Options{
@@ -162,12 +153,6 @@ func (s *scene) deliver(sent *MessageRequest) {
 	var m pb.Message
 	if err := errors.Join(r.ReadFrom(sent.AppendTo(nil)), proto.Unmarshal(sent.Messages[0], &m)); err != nil {
 		s.t.Fatal(err)
-	}
-	switch s.older {
-	case "reports":
-		r.Offsets[0].Report = nil
-	case "offsets":
-		r.Offsets = nil
 	}
 	if to := s.voters[r.To]; to.e != nil && (s.drop == nil || !s.drop(&r, &m)) {
 		if resp := to.e.Handle(&r); resp.VotersOffset >= 0 {
@@ -285,78 +270,70 @@ func TestVoterKeepsItsHistory(t *testing.T) {
 		"restored, with the same epoch and more":   {restored: true, records: 6},
 		"restored, with a snapshot beyond the log": {restored: true, records: 6, snapshot: true},
 	} {
-		for _, older := range versions {
-			if older != "" && (m.snapshot || m.restarts == 0) {
-				// Skip the cases that older releases cannot detect. Their messages do not describe
-				// the sender's log, so a voter cannot tell that the leader has different batches in
-				// the same epoch.
-				continue
+		t.Run(name, func(t *testing.T) {
+			s, a, b, c := newScene(t)
+			s.start(a, b, c)
+			s.write("first")
+			s.stop(a, b, c)
+			restoreOld := s.backup(b, c)
+			s.start(a, b, c)
+			s.write("second", "third")
+			s.stop(a, b, c)
+			restoreNewest, before := s.backup(b, c), a.segment()
+			if m.unseen {
+				a.o.Seen = journal.Mark{}
 			}
-			t.Run(name+"/without "+older, func(t *testing.T) {
-				s, a, b, c := newScene(t, older)
-				s.start(a, b, c)
-				s.write("first")
-				s.stop(a, b, c)
-				restoreOld := s.backup(b, c)
-				s.start(a, b, c)
-				s.write("second", "third")
-				s.stop(a, b, c)
-				restoreNewest, before := s.backup(b, c), a.segment()
-				if m.unseen {
-					a.o.Seen = journal.Mark{}
-				}
 
-				if m.restored {
-					restoreOld()
-				} else {
-					s.format(b, c)
-				}
-				for range m.restarts {
-					s.start(b, c)
-					s.until("there is a leader", func() bool { return s.leader() != nil })
-					s.stop(b, c)
-				}
+			if m.restored {
+				restoreOld()
+			} else {
+				s.format(b, c)
+			}
+			for range m.restarts {
 				s.start(b, c)
 				s.until("there is a leader", func() bool { return s.leader() != nil })
-				for i := range m.records {
-					s.write(fmt.Sprint("other ", i))
-				}
-				if m.snapshot {
-					s.save(b, c)
-				}
-				s.start(a)
-				s.run(5 * electionTicks)
-				epoch := b.e.Status().Epoch
-				s.run(10 * electionTicks)
-				s.write("undisturbed")
-				if got := b.e.Status().Epoch; got != epoch {
-					t.Errorf("the others went from epoch %d to %d, want no election", epoch, got)
-				}
-				if st := a.e.Status(); st.Leader != -1 || st.LeaderCommitted != -1 || len(a.state) > 0 {
-					t.Errorf("the survivor has the status %+v and the records %v, want no leader and none", st, a.state)
-				}
-				if !strings.HasPrefix(a.segment(), before) {
-					t.Fatal("the survivor's log was changed")
-				}
-				a.expectSaid("the leader has an older or another metadata log", "gregor recover --config FILE")
-				a.expectCopies(0)
-				kit.ExpectProblems(t, a.o.Problems.ReportTo, "metadata_log_differs", "no_metadata_leader")
+				s.stop(b, c)
+			}
+			s.start(b, c)
+			s.until("there is a leader", func() bool { return s.leader() != nil })
+			for i := range m.records {
+				s.write(fmt.Sprint("other ", i))
+			}
+			if m.snapshot {
+				s.save(b, c)
+			}
+			s.start(a)
+			s.run(5 * electionTicks)
+			epoch := b.e.Status().Epoch
+			s.run(10 * electionTicks)
+			s.write("undisturbed")
+			if got := b.e.Status().Epoch; got != epoch {
+				t.Errorf("the others went from epoch %d to %d, want no election", epoch, got)
+			}
+			if st := a.e.Status(); st.Leader != -1 || st.LeaderCommitted != -1 || len(a.state) > 0 {
+				t.Errorf("the survivor has the status %+v and the records %v, want no leader and none", st, a.state)
+			}
+			if !strings.HasPrefix(a.segment(), before) {
+				t.Fatal("the survivor's log was changed")
+			}
+			a.expectSaid("the leader has an older or another metadata log", "gregor recover --config FILE")
+			a.expectCopies(0)
+			kit.ExpectProblems(t, a.o.Problems.ReportTo, "metadata_log_differs", "no_metadata_leader")
 
-				restoreNewest()
-				s.start(b, c)
-				s.write("fourth")
-				s.awaitState(a, "first", "second", "third", "fourth")
-				s.run(refusalTicks + 1)
-				kit.ExpectProblems(t, a.o.Problems.ReportTo)
-			})
-		}
+			restoreNewest()
+			s.start(b, c)
+			s.write("fourth")
+			s.awaitState(a, "first", "second", "third", "fourth")
+			s.run(refusalTicks + 1)
+			kit.ExpectProblems(t, a.o.Problems.ReportTo)
+		})
 	}
 }
 
 // One voter has an unrelated metadata log with a higher epoch. The other two voters must still
 // elect a leader and keep their own logs.
 func TestWrongVoterHarmsOnlyItself(t *testing.T) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	s.start(a, b, c)
 	s.write("ours")
 	s.stop(a, b, c)
@@ -380,7 +357,7 @@ func TestWrongVoterHarmsOnlyItself(t *testing.T) {
 // One of three voters is reformatted as the only voter of a new quorum. The other two must not
 // conclude from its messages that they were removed from the voter set.
 func TestVoterIsNotRemovedByAnotherHistory(t *testing.T) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	removed := false
 	b.o.Removed = func() { removed = true }
 	s.start(a, b, c)
@@ -414,7 +391,7 @@ func TestVoterSetsUncertainRecordsAside(t *testing.T) {
 		copies         int
 	}{{true, false, 0}, {true, true, 0}, {false, false, 1}, {false, true, 1}} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			s, _, _, _ := newScene(t, "")
+			s, _, _, _ := newScene(t)
 			s.start(s.voters...)
 			s.write("first")
 			s.drop = func(*MessageRequest, *pb.Message) bool { return true }
@@ -449,7 +426,7 @@ func TestVoterSetsUncertainRecordsAside(t *testing.T) {
 // Two voters have a new metadata log from "gregor recover". When the third voter receives their
 // snapshot, it must back up its old log before replacing it.
 func TestVoterSetsItsLogAsideForARecoveredOne(t *testing.T) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	s.start(a, b, c)
 	s.write("old")
 	s.stop(a)
@@ -478,7 +455,7 @@ func writeRecovered(t *testing.T, disk vfs.FS, dir string, voters metalog.VoterS
 // If two of three voters have lost their logs, all three must log that no leader can be elected,
 // and advise running `gregor recover`.
 func TestVotersWarnWhenMostHaveLostTheirLogs(t *testing.T) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	s.start(a, b, c)
 	s.write("first")
 	s.stop(a)
@@ -498,7 +475,7 @@ func TestVotersWarnWhenMostHaveLostTheirLogs(t *testing.T) {
 // Two freshly formatted voters learn that the third voter has a metadata log. They must not elect
 // one of themselves, even if the third voter then stops.
 func TestEmptyVotersWaitForTheLog(t *testing.T) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	s.start(a, b, c)
 	s.write("first")
 	s.stop(a)
@@ -520,7 +497,7 @@ func TestEmptyVotersWaitForTheLog(t *testing.T) {
 // A quorum grows from one voter to three. The new voters may elect only the original voter until
 // they have all its records, even if they restart meanwhile.
 func TestNewVotersElectOnlyTheOldOne(t *testing.T) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	all := a.o.Voters
 	a.o.Voters = nil
 	s.start(a)
@@ -561,7 +538,7 @@ func TestNewVotersElectOnlyTheOldOne(t *testing.T) {
 // committed. The voter must not vote until it has caught up. Otherwise it could elect a leader that
 // lacks those records.
 func TestRestoredVoterDoesNotVote(t *testing.T) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	s.start(a, b, c)
 	s.write("first")
 	s.stop(a, b, c)
@@ -586,7 +563,7 @@ func TestRestoredVoterDoesNotVote(t *testing.T) {
 // Once they hear that the third voter has more committed batches, they must let it become the
 // leader.
 func TestRestoredVotersDeferToTheFullerOne(t *testing.T) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	s.start(a, b, c)
 	s.write("first")
 	s.stop(a, b, c)
@@ -608,7 +585,7 @@ func TestRestoredVotersDeferToTheFullerOne(t *testing.T) {
 // The only voter must refuse to start if its metadata log lacks a batch that the node knows to be
 // committed. The log may be too short, or may have a different batch at that offset.
 func TestOnlyVoterRefusesAnOlderLog(t *testing.T) {
-	s, a, _, _ := newScene(t, "")
+	s, a, _, _ := newScene(t)
 	a.o.Voters = nil
 	s.start(a)
 	s.write("first")
@@ -629,36 +606,32 @@ func TestOnlyVoterRefusesAnOlderLog(t *testing.T) {
 	s.awaitState(a, "first")
 }
 
-// A lagging follower must report the leader's real high watermark, or -1 if it does not know it. It
-// must not cap the value at its own log end.
+// A lagging follower must report the leader's real high watermark. It must not cap the value at its
+// own log end.
 func TestFollowerReportsTheLeadersHighWatermark(t *testing.T) {
-	for _, older := range versions {
-		t.Run("without "+older, func(t *testing.T) {
-			s, _, _, c := newScene(t, older)
-			s.start(s.voters...)
-			if got := c.e.Status().LeaderCommitted; got != -1 {
-				t.Errorf("it is %d without a leader, want -1", got)
-			}
-			s.write("first")
-			s.stop(c)
-			s.write("second", "third")
-			want := s.leader().e.Status().Committed
-			s.drop = func(r *MessageRequest, m *pb.Message) bool { return r.To == 2 && m.GetType() == pb.MsgApp }
-			s.start(c)
-			s.run(idleHeartbeats - 1)
-			if got := c.e.Status().LeaderCommitted; got != want && (got != -1 || older == "") {
-				t.Errorf("it is %d on a follower that lags, want %d", got, want)
-			}
-			s.drop = nil
-			s.run(electionTicks)
-			s.stop(c)
-			s.start(c)
-			s.run(electionTicks)
-			for _, v := range s.voters {
-				if got := v.e.Status(); got.LeaderCommitted != want || got.Leader != s.leader().o.NodeID {
-					t.Errorf("node %d has the status %+v, want the leader and %d", v.o.NodeID, got, want)
-				}
-			}
-		})
+	s, _, _, c := newScene(t)
+	s.start(s.voters...)
+	if got := c.e.Status().LeaderCommitted; got != -1 {
+		t.Errorf("it is %d without a leader, want -1", got)
+	}
+	s.write("first")
+	s.stop(c)
+	s.write("second", "third")
+	want := s.leader().e.Status().Committed
+	s.drop = func(r *MessageRequest, m *pb.Message) bool { return r.To == 2 && m.GetType() == pb.MsgApp }
+	s.start(c)
+	s.run(2)
+	if got := c.e.Status().LeaderCommitted; got != want {
+		t.Errorf("it is %d on a follower that lags, want %d", got, want)
+	}
+	s.drop = nil
+	s.run(electionTicks)
+	s.stop(c)
+	s.start(c)
+	s.run(electionTicks)
+	for _, v := range s.voters {
+		if got := v.e.Status(); got.LeaderCommitted != want || got.Leader != s.leader().o.NodeID {
+			t.Errorf("node %d has the status %+v, want the leader and %d", v.o.NodeID, got, want)
+		}
 	}
 }

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -242,8 +243,16 @@ func (l *link) run(ctx context.Context) {
 	e := l.s.e
 	redial := backoff.Backoff{First: minRedial, Max: maxRedial}
 	gone := false // gone is true once PeerGone was called for the current outage.
+	wasOutdated := false
 	for ctx.Err() == nil {
 		conn, err := l.find(ctx)
+		// An outdated voter gets no messages, so it waits without registering, and without being
+		// refused by the active controller.
+		isOutdated := errors.Is(err, peer.ErrOutdated)
+		if isOutdated && !wasOutdated {
+			e.o.Logger.Warn("refusing an outdated node", "node", l.id, "error", err.Error())
+		}
+		wasOutdated = isOutdated
 		if err != nil {
 			if neterr.IsRefused(err) && !gone {
 				gone = true
@@ -274,7 +283,7 @@ func (l *link) run(ctx context.Context) {
 func (o *Options) dial(ctx context.Context, addr string) (*peer.Conn, error) {
 	ctx, cancel := clock.WithSilenceLimit(ctx, o.connectTimeout())
 	defer cancel()
-	return peer.Dial(ctx, o.peerOptions(addr))
+	return peer.DialMember(ctx, o.peerOptions(addr))
 }
 
 // connectTimeout is the time allowed for each step in which a running node accepts a connection or

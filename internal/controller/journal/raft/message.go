@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -36,8 +35,8 @@ type MessageRequest struct {
 	ToDirectory [16]byte
 	// Messages contains encoded raftpb.Message values, in order.
 	Messages [][]byte
-	// Offsets contains the log offsets that correspond to the Raft indexes of each message. It is
-	// empty if the sender is an old gregor release (format version 1).
+	// Offsets contains the log offsets that correspond to the Raft indexes of each message. Each
+	// element has a Report.
 	Offsets []Offsets
 }
 
@@ -76,7 +75,7 @@ var errMessage = errors.New("not a Raft message request of this version")
 //   - the ids and the sender's address, where each string has an INT16 length prefix
 //   - the INT32 number of messages, and each message with an INT32 length prefix
 //   - End and Commit of each element of Offsets, as INT64
-//   - the Report of each element of Offsets, if all elements have one
+//   - the Report of each element of Offsets
 func (r *MessageRequest) AppendTo(b []byte) []byte {
 	b = appendText(b, r.ClusterID)
 	b = binary.BigEndian.AppendUint32(b, uint32(r.From))
@@ -92,10 +91,8 @@ func (r *MessageRequest) AppendTo(b []byte) []byte {
 	for _, at := range r.Offsets {
 		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, uint64(at.End)), uint64(at.Commit))
 	}
-	if !slices.ContainsFunc(r.Offsets, func(at Offsets) bool { return at.Report == nil }) {
-		for _, at := range r.Offsets {
-			b = at.Report.appendTo(b)
-		}
+	for _, at := range r.Offsets {
+		b = at.Report.appendTo(b)
 	}
 	return b
 }
@@ -128,14 +125,11 @@ func (r *MessageRequest) ReadFrom(b []byte) error {
 		r.Messages = append(r.Messages, b[4:4+size:4+size])
 		b = b[4+size:]
 	}
-	if len(b) < 16*int(n) {
-		return nil
+	if len(b) < (16+reportBytes)*int(n) {
+		return errMessage
 	}
 	for ; n > 0; n, b = n-1, b[16:] {
 		r.Offsets = append(r.Offsets, Offsets{End: int64(binary.BigEndian.Uint64(b)), Commit: int64(binary.BigEndian.Uint64(b[8:]))})
-	}
-	if len(b) < reportBytes*len(r.Offsets) {
-		return nil
 	}
 	for i := range r.Offsets {
 		r.Offsets[i].Report = readReport(b[i*reportBytes:])

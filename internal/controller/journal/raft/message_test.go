@@ -27,6 +27,8 @@ func encoded(t testing.TB, from, to int32, messages ...*pb.Message) *MessageRequ
 			t.Fatal(err)
 		}
 		r.Messages = append(r.Messages, data)
+		// In these tests each batch has one record, so an index equals its end offset.
+		r.Offsets = append(r.Offsets, Offsets{End: int64(m.GetIndex()), Commit: int64(m.GetCommit()), Report: &Report{HighWatermark: -1}})
 	}
 	return r
 }
@@ -59,7 +61,7 @@ func FuzzMessageRequest(f *testing.F) {
 	withOffsets := encoded(f, 0, 1, &pb.Message{
 		Type: new(pb.MsgApp), Term: new(uint64(2)), Index: new(uint64(5)), Entries: []*pb.Entry{entryOf(6, 0, 2)},
 	})
-	withOffsets.Offsets = []Offsets{{End: 0, Commit: 1}}
+	withOffsets.Offsets[0].End, withOffsets.Offsets[0].Commit = 0, 1
 	f.Add(withOffsets.AppendTo(nil))
 	withOffsets.Offsets[0].Report = &Report{Flags: 0xff, Epoch: 1, CRC: 2, Committed: journal.Mark{Offset: 3, Epoch: 1}, HighWatermark: 4}
 	f.Add(withOffsets.AppendTo(nil))

@@ -193,13 +193,7 @@ func (e *Observer) handleProbe(conn *peer.Conn, to target, p *kmsg.FetchResponse
 // the leader to the rest of this node, and allows the records of the local log to be applied.
 func (e *Observer) acceptLeader(highWatermark int64) error {
 	c := &e.check
-	// A new leader's high watermark may be stale until the leader has committed a batch of its own
-	// epoch. Leaders send -1 during that time, but early gregor releases send the stale value. So
-	// trust the value only if it is beyond the end of the local log, or if the local log has a
-	// batch of the leader's epoch.
-	if highWatermark > e.log.EndOffset() || e.log.LastEpoch() == e.epoch {
-		c.leaderCommitted = max(c.leaderCommitted, highWatermark)
-	}
+	c.leaderCommitted = max(c.leaderCommitted, highWatermark)
 	if c.passed {
 		e.setStatus()
 		return nil

@@ -68,7 +68,7 @@ func (e *Observer) connect() {
 	e.wg.Go(func() {
 		ctx, cancel := clock.WithSilenceLimit(e.ctx, observerDialTimeout)
 		defer cancel()
-		conn, err := peer.Dial(ctx, e.peerOptions(to.addr))
+		conn, err := peer.DialMember(ctx, e.peerOptions(to.addr))
 		it := task{do: func() error { return e.connected(to, conn, err) }}
 		if err == nil {
 			it.drop = conn.Close

@@ -20,7 +20,8 @@ type Offsets struct {
 	// Commit corresponds to the message's commit index.
 	Commit int64
 	// Report describes the sender's log, so that the receiver can check that both have the same
-	// committed batches. It is nil in messages from older releases.
+	// committed batches. It is nil in most messages that stand for a request or response of Apache
+	// Kafka.
 	Report *Report
 }
 
@@ -148,33 +149,10 @@ func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	return e.handle(m)
 }
 
-// handleUnnumbered is like handleAt, but for a message that came without offsets. Either the sender
-// uses the same indexes as this node, or the message needs no translation.
+// handleUnnumbered is like handleAt, but for a message without indexes and entries. Such a message
+// stands for a request or response of an Apache Kafka voter.
 func (e *eventLoop) handleUnnumbered(m *pb.Message) error {
-	offset := func(index uint64) int64 {
-		if index == 0 {
-			return 0
-		}
-		if end, _, ok := e.endOf(index); ok {
-			return end
-		}
-		return -1
-	}
-	at := Offsets{End: offset(m.GetIndex()), Commit: offset(m.GetCommit())}
-	if _, epoch, _ := e.endOf(m.GetIndex()); m.GetIndex() > e.log.IndexUpTo(e.committedEnd()) && uint64(epoch) != m.GetLogTerm() {
-		at.End = -1 // The sender's log differs, so its offset for this index is unknown.
-	}
-	if _, epoch, _ := e.endOf(m.GetCommit()); uint64(epoch) != m.GetTerm() {
-		at.Commit = -1 // The leader may be about to replace the batch at this index.
-	}
-	if entries := m.GetEntries(); len(entries) > 0 {
-		first, err := batchOf(entries[0])
-		if err != nil {
-			return err
-		}
-		at.End = first.BaseOffset()
-	}
-	if ok, err := e.admits(m, at); !ok || err != nil {
+	if ok, err := e.admits(m, Offsets{Commit: -1}); !ok || err != nil {
 		return err
 	}
 	return e.handle(m)

@@ -37,9 +37,7 @@ func (e *Engine) Receive(r *MessageRequest) error {
 			continue
 		}
 		messages = append(messages, m)
-		if len(r.Offsets) == len(r.Messages) {
-			offsets = append(offsets, r.Offsets[i])
-		}
+		offsets = append(offsets, r.Offsets[i])
 		size += len(data)
 	}
 	e.shared.mu.Lock()
@@ -58,11 +56,7 @@ func (e *Engine) Receive(r *MessageRequest) error {
 	e.enqueue(func(loop *eventLoop) (err error) {
 		loop.addUnlisted(from)
 		for i := 0; i < len(messages) && err == nil; i++ {
-			if offsets == nil {
-				err = loop.handleUnnumbered(messages[i])
-			} else {
-				err = loop.handleAt(messages[i], offsets[i])
-			}
+			err = loop.handleAt(messages[i], offsets[i])
 		}
 		return err
 	})

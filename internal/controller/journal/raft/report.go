@@ -12,7 +12,7 @@ import (
 )
 
 // Report accompanies a Raft message and describes the sender's log, so that the receiver can check
-// that both logs contain the same committed batches. Older releases neither send nor read reports.
+// that both logs contain the same committed batches.
 type Report struct {
 	Flags uint8
 	// Epoch, TimestampMs and CRC describe one batch of the sender's log. In an append or vote

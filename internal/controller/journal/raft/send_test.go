@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"log/slog"
 	"slices"
 	"testing"
@@ -90,13 +91,14 @@ func TestElectedAndDeposedInOneTurn(t *testing.T) {
 	v.campaignUntil(1, 2, pb.MsgVoteResp, 1)
 	v.campaignUntil(3, 2, pb.MsgApp, 1)
 
-	// Remove the log offsets from the messages. A message with offsets makes the receiver persist
-	// its pending state first, so it would not win and lose the leadership in a single step.
-	for _, r := range v.waiting {
-		r.Offsets = nil
-	}
-	v.deliver(2, 1)
-	v.deliver(3, 1)
+	// Pass the messages without log offsets, like those of Apache Kafka's voters. A message with
+	// offsets makes the receiver persist its pending state first, so it would not win and lose the
+	// leadership in a single step.
+	v.engines[1].enqueue(func(e *eventLoop) error {
+		won := e.node.BasicStatus().GetTerm()
+		return errors.Join(e.handleUnnumbered(e.message(pb.MsgVoteResp, 2, int32(won))),
+			e.handleUnnumbered(e.message(pb.MsgHeartbeat, 3, v.engines[3].Status().Epoch)))
+	})
 	v.step(1)
 
 	v.deliver(1, 2)

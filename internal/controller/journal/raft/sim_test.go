@@ -67,8 +67,7 @@ type simNode struct {
 	drift  int      // the interval between the node's ticks, in units of 10 ms
 	joined bool     // the node has its original disk, or has caught up on a new one
 
-	apache  bool // the node uses Apache Kafka's requests and snapshots
-	format1 bool // the node neither sends nor reads log offsets in Raft messages
+	apache bool // the node uses Apache Kafka's requests and snapshots
 
 	left   int  // disk writes remaining until an injected failure; negative means never
 	lose   bool // the injected disk failure is a sync that loses the written data
@@ -422,9 +421,6 @@ func (w *world) deliver(l letter) {
 	if err := r.ReadFrom(l.data); err != nil {
 		w.fatal("%v", err)
 	}
-	if n.format1 || w.node(l.from).format1 {
-		r.Offsets = nil
-	}
 	if err := n.e.Receive(&r); err != nil && !errors.Is(err, kerr.InconsistentVoterSet) {
 		w.fatal("node %d: %v", n.id, err)
 	}
@@ -729,12 +725,9 @@ func seeds(n int) []uint64 {
 // one. To repeat a run, such as seed 7, set GREGOR_SEED=7 and run TestSimulation/seed=7$. Set
 // RAFT_TRACE to print the events.
 func TestSimulation(t *testing.T) {
-	// Seed 1023 covers a rare case: a voter with format1 set learns that a Raft index is committed
-	// while its own entry at that index is being replaced.
-	for _, seed := range append(seeds(80), 1023) {
+	for _, seed := range seeds(80) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			w := newWorld(t, seed, 3+2*int(seed%2))
-			w.nodes[0].format1 = seed%3 == 0
 			defer w.close()
 			for range 3 {
 				for range 500 {

@@ -18,10 +18,8 @@ const (
 )
 
 // awaitObservers delays a snapshot at the given end offset, so that active observers can first
-// fetch the log up to there. There are two reasons:
-//   - After the snapshot, an observer that lacks only one batch must download the whole snapshot.
-//   - A broker of an older release does not notice topic deletions in a snapshot, and would keep
-//     the logs of those topics as strays.
+// fetch the log up to there. After the snapshot, an observer that lacks only one batch must
+// download the whole snapshot.
 //
 // It polls, because signaling each fetch would also wake the long polls of all observers.
 func (e *Engine) awaitObservers(ctx context.Context, end int64) {

@@ -6,7 +6,7 @@ import "testing"
 // "second". The witnesses list has one broker that reports having seen this record. The restore
 // function resets b to a backup without the record.
 func witnessedScene(t *testing.T) (s *scene, restore func(), witnesses *[]Witness) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	s.start(a, b, c)
 	s.write("first")
 	s.stop(a, b, c)
@@ -58,7 +58,7 @@ func TestWrongWitnessDoesNotStopAllVoters(t *testing.T) {
 }
 
 func TestLeaderMayLackRecordsUntilAllVotersFollow(t *testing.T) {
-	s, a, b, c := newScene(t, "")
+	s, a, b, c := newScene(t)
 	expect := func(want bool) {
 		t.Helper()
 		if got := (&Member{engine: s.propose("value").e.Engine}).MayLackRecords(); got != want {

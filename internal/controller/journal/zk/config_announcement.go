@@ -12,51 +12,6 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
-// waitingChanges contains the state that is needed to apply a list of pending change notifications
-// from /config/changes.
-type waitingChanges struct {
-	// zxids contains the zxid at which each change notification was created. gregor's kafka-configs
-	// writes a config znode and its notification in one transaction. So if a config znode was last
-	// modified at one of these zxids, the tool wrote it, and not a controller.
-	zxids map[int64]bool
-	// inherited is true for the first notifications that a newly elected controller applies. At
-	// that point it has not yet written any znode below /config.
-	inherited  bool
-	distrusted subtrees
-
-	// baselinesZxid is the zxid at which the znode /gregor/baselines was created. No controller of
-	// an older release has been active since then.
-	baselinesZxid int64
-}
-
-func (m *Mirror) listChanges(f *fence, open []requestZnode) (w waitingChanges, err error) {
-	w = waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
-	for _, r := range open {
-		w.zxids[r.created] = true
-	}
-	if w.baselinesZxid, err = f.s.createdZxid(m.ctx, baselinesPath); err != nil {
-		return w, err
-	}
-	w.distrusted, err = f.s.readDistrusted(m.ctx)
-	return w, err
-}
-
-// overwritten reports whether a pending change by kafka-configs --zookeeper may be outdated.
-// Controllers of older gregor releases ignore the tool's change notifications. If one of them wrote
-// the config znode after the notification was created, the znode's values are newer and must win.
-//
-// For writes by controllers of this release, see withoutOvertaken.
-func (w waitingChanges) overwritten(entity znode, change configChange, announcement requestZnode) bool {
-	if !w.inherited || w.baselinesZxid < announcement.created {
-		return false
-	}
-	values, _ := zkdata.ParseConfig(entity.data) // malformed JSON counts as no settings
-	if prints := fingerprintsOf(values); prints.after(change).equal(prints) {
-		return false
-	}
-	return entity.stat == nil || entity.stat.Mzxid > announcement.created && !w.zxids[entity.stat.Mzxid]
-}
-
 // announcedChange is the change of settings that a notification znode below /config/changes
 // requests.
 type announcedChange struct {
@@ -72,7 +27,7 @@ var errSkipped = errors.New("its znode below " + changesPath +
 
 // readChange determines which settings the change notification r sets or deletes. It returns nil if
 // there is nothing to apply.
-func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedChange, error) {
+func (m *Mirror) readChange(r requestZnode, distrusted subtrees) (*announcedChange, error) {
 	if !r.isReadable() {
 		return nil, gozk.ErrNoAuth
 	}
@@ -105,7 +60,7 @@ func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedC
 		}
 	}
 	p := change.path()
-	if waiting.distrusted.contains(p) {
+	if distrusted.contains(p) {
 		return m.withoutZnode(change), nil
 	}
 	entity, err := s.find(m.ctx, p)
@@ -123,7 +78,7 @@ func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedC
 	case err != nil:
 		return nil, err
 	case change.hasValues():
-		return m.withOwnValues(change, entity, r, waiting)
+		return m.withOwnValues(change, entity, r)
 	// A missing znode counts as a deletion only for a user, because Apache Kafka's kafka-configs
 	// deletes no other config znodes.
 	case entity.stat == nil && path.Dir(p) != usersPath:
@@ -133,15 +88,8 @@ func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedC
 }
 
 // withOwnValues handles a change notification that contains the new values, as those of gregor's
-// kafka-configs do. It returns the change to apply, or nil if a later write to the config znode has
-// superseded the change.
-func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode, waiting waitingChanges) (*announcedChange, error) {
-	if waiting.overwritten(entity, change, r) {
-		m.log.Warn(
-			"a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed",
-			"entity", change.Entity)
-		return nil, nil
-	}
+// kafka-configs do. It returns the change to apply.
+func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode) (*announcedChange, error) {
 	announced := &announcedChange{configChange: change}
 	if !isEntity(change.path()) {
 		return announced, nil
@@ -195,8 +143,7 @@ func (m *Mirror) withValuesOfZnode(change configChange, entity znode, r requestZ
 		// setting, because its value in the znode is outdated.
 		//
 		// Normally the comparison with b, the znode's last known values, has already filtered the
-		// setting out. That can fail if b had to be rebuilt because a controller of an older
-		// release was active.
+		// setting out. That can fail if b had to be rebuilt; see ensureBaselines.
 		if change, err = m.withoutOvertaken(s, change, entity.stat.Mzxid); err != nil {
 			return nil, err
 		}

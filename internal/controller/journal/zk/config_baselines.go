@@ -206,9 +206,9 @@ func (f *fence) writeBaseline(ctx context.Context, p string, step ops) error {
 // ensureBaselines rebuilds the baselines if they may be outdated. A baseline holds hashes of the
 // values that the controller last saw in the config znode of a user or broker.
 //
-// Controllers of older releases write config znodes without updating the baselines. So after an
-// older release has been the controller, all baselines are recomputed from the cluster metadata,
-// which the config znodes are assumed to match. The caller must hold m.ordering.
+// Releases before 0.4.0 have written config znodes without updating the baselines. So if such a
+// release was the last controller, all baselines are recomputed from the cluster metadata, which
+// the config znodes are assumed to match. The caller must hold m.ordering.
 func (m *Mirror) ensureBaselines(f *fence) error {
 	since := strconv.Itoa(int(f.baselinesSince))
 	parent, err := f.s.find(m.ctx, baselinesPath)

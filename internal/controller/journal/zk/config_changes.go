@@ -150,7 +150,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 	if err != nil {
 		return err
 	}
-	waiting, err := m.listChanges(f, open)
+	distrusted, err := f.s.readDistrusted(m.ctx)
 	if err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 			return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
 		}
 		if err == nil {
-			err = m.applyChange(r, &waiting)
+			err = m.applyChange(r, &distrusted)
 		}
 		if err == nil {
 			err = m.emptyRequest(r, emptyChange)
@@ -198,7 +198,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 		return errChangesWaiting
 	}
 	m.e.c.noteResult(changesPath, stuck)
-	m.changes, m.changesUnder = watch, f
+	m.changes = watch
 	m.noteChangesApplied()
 	return nil
 }
@@ -218,7 +218,7 @@ func (m *Mirror) skipAnnouncement(r requestZnode) error {
 }
 
 // emptyChange replaces the data of a config change notification once it has been applied. Applying
-// emptyChange has no effect, even on older releases of gregor or on Apache Kafka's brokers.
+// emptyChange has no effect, even on Apache Kafka's brokers.
 const emptyChange = `{"version":2,"entity_path":"users/<default>","set":{}}`
 
 // checkDeletable tests whether the znode p can be deleted, without deleting it. It returns the
@@ -238,16 +238,16 @@ func (m *Mirror) logRefusal(change configChange, reason error) {
 	m.log.Error("a change of kafka-configs --zookeeper is not applied", "entity", change.Entity, "error", reason)
 }
 
-func (m *Mirror) applyChange(r requestZnode, waiting *waitingChanges) (err error) {
+func (m *Mirror) applyChange(r requestZnode, distrusted *subtrees) (err error) {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()
 	if m.rereadMarkers {
-		if waiting.distrusted, err = r.under.s.readDistrusted(m.ctx); err != nil {
+		if *distrusted, err = r.under.s.readDistrusted(m.ctx); err != nil {
 			return err
 		}
 		m.rereadMarkers = false
 	}
-	change, err := m.readChange(r, *waiting)
+	change, err := m.readChange(r, *distrusted)
 	if change == nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func credential(password string) string {
 }
 
 // changes is a test cluster in which the user ann has a SCRAM-SHA-256 credential. Until applyAll is
-// called, its controller ignores config change notifications in ZooKeeper, as older releases do.
+// called, its controller ignores config change notifications in ZooKeeper.
 type changes struct {
 	*cluster
 	tool *Tool
@@ -115,15 +115,6 @@ func TestNewControllerAppliesPendingChanges(t *testing.T) {
 		}, map[string]string{sha256Name: second, sha512Name: third}},
 		"a credential is added and deleted at once": {func(c changes) {
 			c.byOurTool(map[string]string{sha256Name: second}, sha256Name)
-		}, nil},
-		"our tool, then a request": {func(c changes) {
-			c.byOurTool(map[string]string{sha256Name: second})
-			c.inLog(1, "third")
-		}, map[string]string{sha256Name: third}},
-		"our tool, then a request that deletes the user": {func(c changes) {
-			c.byOurTool(map[string]string{sha256Name: second})
-			c.apply(&metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 1})
-			c.settle()
 		}, nil},
 		"Apache's tool, then a change of the copy without an announcement": {func(c changes) {
 			c.byApachesTool(map[string]string{sha256Name: second})

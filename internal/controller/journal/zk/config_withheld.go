@@ -20,13 +20,6 @@ import (
 //     metadata.
 const withheld = "unknown until a broker runs"
 
-// numericSetting is used to make older releases refuse a broker's config znode.
-//
-// This release replaces untrusted values in that znode with a placeholder text, which an older
-// release would apply as a real value. So this setting is added to the znode, with the placeholder
-// as its value. An older release fails to parse the text as a number, and refuses the whole znode.
-const numericSetting = "log.index.interval.bytes"
-
 // listEntities returns the paths of the config znodes of users and brokers. It omits znodes whose
 // parent cannot be read.
 func (s *session) listEntities(ctx context.Context) (paths []string, err error) {
@@ -85,9 +78,6 @@ func (s *session) withholdValuesOf(ctx context.Context, p string, check any) err
 func withheldData(p string, data []byte) []byte {
 	found, _ := zkdata.ParseConfig(data) // malformed JSON counts as no settings
 	values := map[string]string{}
-	if path.Dir(p) == brokerConfigsPath {
-		values[numericSetting] = withheld
-	}
 	for key, value := range found {
 		// A user's quotas need no placeholder, because the controller never accepts quotas from a
 		// znode.

@@ -52,7 +52,7 @@ func TestWithheldSettingsAreNotChecked(t *testing.T) {
 	r.setACL(brokerConfigsPath, openACL)
 	change := configChange{Entity: "brokers/2", Set: map[string]string{"new": "1"}}
 	_, _, err := r.owner.announce(t.Context(), change, func(before, after map[string]string) error {
-		if before["old"] != withheld || before["log.index.interval.bytes"] != withheld || !maps.Equal(after, change.Set) {
+		if before["old"] != withheld || !maps.Equal(after, change.Set) {
 			t.Errorf("the check sees %v, and then %v", before, after)
 		}
 		return nil

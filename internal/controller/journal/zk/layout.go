@@ -37,8 +37,8 @@ const (
 const (
 	layoutVersion = 1
 	// movedVersion is the format version that /gregor/head gets when the cluster migrates from
-	// ZooKeeper to a quorum of controllers. Older releases refuse this version, so they cannot use
-	// the log in ZooKeeper while those controllers run.
+	// ZooKeeper to a quorum of controllers. Releases that do not know of this migration refuse the
+	// version, so they cannot use the log in ZooKeeper while those controllers run.
 	movedVersion = 2
 )
 
@@ -88,8 +88,8 @@ type head struct {
 
 	// BaselinesSince is the controller epoch since which /gregor/baselines has been kept up to
 	// date. That subtree records the last known content of each config znode, so that direct
-	// changes by tools can be detected. A controller of an older release does not update the
-	// subtree. It also drops this field, which tells its successors that the subtree is outdated.
+	// changes by tools can be detected. A head that a release before 0.4.0 has written lacks this
+	// field, and the subtree is then missing or outdated.
 	BaselinesSince int32 `json:"baselinesSince,omitempty"`
 
 	// First is the number of the first znode of the log. That znode starts at a batch boundary.

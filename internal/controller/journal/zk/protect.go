@@ -21,8 +21,6 @@ import (
 // written them. The znode's data records the result:
 //   - The first line is the text in ordersRemoved, once the removal is done.
 //   - Each further line is the path of a request that could not be removed.
-//
-// If any path is listed, older gregor releases execute no admin requests at all.
 const (
 	protectingPath = ownPath + "/protecting"
 	ordersRemoved  = "the requests below /admin are removed"

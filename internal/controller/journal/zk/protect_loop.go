@@ -226,7 +226,7 @@ func (p *protector) awaitController() {
 		p.idle = now
 	}
 	if now.Sub(p.idle) >= protectInterval {
-		p.warn(stillOpen, "the controller has not protected them; see its log, and upgrade it if it runs an older release")
+		p.warn(stillOpen, "the controller has not protected them; see its log")
 	}
 }
 

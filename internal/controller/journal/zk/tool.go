@@ -286,7 +286,7 @@ func (s *session) awaitApplied(ctx context.Context, announcement string) error {
 		case <-resigned:
 		case <-limit.Done():
 			return fmt.Errorf(
-				"the change is stored in %s, but the controller has not applied it within %v; see its log, and upgrade it if it runs an older release",
+				"the change is stored in %s, but the controller has not applied it within %v; see its log",
 				s.c.path(announcement), s.c.o.ConnectionTimeout)
 		}
 	}

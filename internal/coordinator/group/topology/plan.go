@@ -152,7 +152,7 @@ func (p *planner) sizeTasks() error {
 		for _, t := range s.Changelogs {
 			// Several subtopologies may share a changelog topic. With kafkaRules, the last of them
 			// determines its partition count, as in Apache Kafka. Otherwise the largest count is
-			// used, for compatibility with earlier gregor releases.
+			// used, so that the topics that earlier gregor releases have created still fit.
 			if p.rules == kafkaRules || widest > p.Partitions[t.Name] {
 				p.Partitions[t.Name] = widest
 			}

@@ -20,8 +20,8 @@ type Directory struct {
 	ID        metadata.UUID `json:"id"`
 	ZooKeeper bool          `json:"zooKeeper"`
 
-	// The following fields come from gregor-node.json, which Apache Kafka and older releases do not
-	// write.
+	// The following fields come from gregor-node.json, which the directories of Apache Kafka and of
+	// releases before 0.3.0 lack.
 	Seen           journal.Mark    `json:"seen"`
 	NextProducerID int64           `json:"nextProducerId"`
 	BrokerEpoch    int64           `json:"brokerEpoch"`

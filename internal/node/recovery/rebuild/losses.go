@@ -39,7 +39,7 @@ func (b *builder) allIsLost() {
 	b.lose(
 		"Topics of which no directory was found are lost, and so are partitions above the highest one found of a topic. Keys of such a topic then go to other partitions.")
 	b.lose(
-		"The levels of metadata.version and of the other features are lost. They become those of a new cluster, which brokers of an older version may not support.")
+		"The levels of metadata.version and of the other features are lost. They become those of a new cluster, which older Kafka brokers may not support.")
 }
 
 func (b *builder) withoutACLs() string {

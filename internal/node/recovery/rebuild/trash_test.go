@@ -62,7 +62,7 @@ func TestARecoveryKeepsAFormerOwnerForTheEpochsThatHadEndedInTheBackup(t *testin
 		image := mustRebuild(t, Settings{}, []*Directory{dir}, backup.copy("", Replaced)).Image
 		for epoch, suffix := range map[int32]string{2: inEpoch2, 3: "#2"} {
 			for _, name := range []string{"bills", "orders"} {
-				if got := image.TopicOfOlderCommit(name, 0, epoch); got != idOf(name+suffix) {
+				if got := image.TopicOfKafkaCommit(name, 0, epoch); got != idOf(name+suffix) {
 					t.Errorf("%s, epoch %d: got %v, want the id of %s", offsets, epoch, got, name+suffix)
 				}
 			}

@@ -18,8 +18,7 @@ import (
 // The file is text:
 //
 //   - The first line is the CRC-32C of the other lines, in hex.
-//   - The second line has the version (0), Start, Base and Confirmed. A nonzero Overruled follows,
-//     which older releases ignore.
+//   - The second line has the version (0), Start, Base and Confirmed. A nonzero Overruled follows.
 //   - The rest has the format of leader-epoch-checkpoint. Epochs of records that are not uploaded
 //     yet may be stale.
 type RemoteNote struct {

@@ -12,7 +12,7 @@ import (
 )
 
 // AsideNote is the content of gregor-set-aside.json, which records why a directory was set aside.
-// Apache Kafka and older releases create stray logs without this file.
+// The stray logs of Apache Kafka and of releases before 0.4.0 lack this file.
 type AsideNote struct {
 	Version   int    `json:"version"`
 	Topic     string `json:"topic"` // Topic is the full name, which the directory's name may shorten.

@@ -247,8 +247,6 @@ func (m *Machine) learnedEnd(fp *followedPartition, end int64) {
 func (m *Machine) learnedStart(fp *followedPartition, start int64) error {
 	fp.tierStart = TierStart{LogStart: start}
 	switch {
-	case m.distrustsStart(fp, start):
-		return errLeaderLacksTiering
 	case fp.f.SkipsCopiedRecords(fp.Position):
 		m.askNext(fp, fetchAskPending)
 	case fp.movedToTier:

@@ -18,8 +18,6 @@ type Conn interface {
 	SendFetch(req *kmsg.FetchRequest, done func(resp *kmsg.FetchResponse, release func(), err error))
 	// Send sends any other request.
 	Send(req kmsg.Request, done func(kmsg.Response, error))
-	// LacksTiering reports whether the broker runs a version without tiered storage.
-	LacksTiering() bool
 	Close()
 }
 

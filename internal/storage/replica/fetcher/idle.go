@@ -12,8 +12,8 @@ import (
 // Each pair of brokers keeps a Fetch request open as a long poll, so the cost of empty responses
 // grows with the square of the cluster size. An idle follower therefore allows its leader to hold
 // the Fetch beyond MaxWaitMillis, as long as nothing changes in its partitions. This longer limit
-// is called the idle wait. It is sent in a tagged field, which Apache Kafka and older versions of
-// gregor ignore. The idle wait delays nothing:
+// is called the idle wait. It is sent in a tagged field, which Apache Kafka ignores. The idle wait
+// delays nothing:
 //   - The leader responds at the first change, even if only a high watermark or a log start offset
 //     has advanced.
 //   - When a partition is added or removed, or the broker epoch changes, the follower sends a

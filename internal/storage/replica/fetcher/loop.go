@@ -273,7 +273,6 @@ func (l *loop) connect() bool {
 	l.connectingSince.Store(nil)
 	l.conn = conn
 	l.generation++
-	l.machine.Connected(conn.LacksTiering())
 	return true
 }
 

@@ -29,8 +29,6 @@ type Machine struct {
 	// diskDone reports the end of a partition's work in the background, from any goroutine. The
 	// fetch loop then calls Machine.continued.
 	diskDone func(*followedPartition, error)
-	// leaderLacksTiering is set if the leader runs a version of gregor without tiered storage.
-	leaderLacksTiering bool
 
 	parts map[ident.TopicIDPartition]*followedPartition
 	// byName holds the same partitions by topic name, for responses without topic ids.

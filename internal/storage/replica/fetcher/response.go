@@ -131,7 +131,6 @@ func (m *Machine) apply(r *kmsg.FetchResponse, field *fetchstream.Response, sequ
 			case answer.ErrorCode != 0 || isDiverging(answer):
 				m.refused(fp, answer, now)
 			default:
-				m.keepOwnStart(fp, answer)
 				m.writes = append(m.writes, write{fp: fp, answer: answer})
 			}
 		}

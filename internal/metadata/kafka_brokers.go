@@ -11,11 +11,11 @@ import (
 // a new topic in an epoch that ended before the topic was created. The broker can do that while it
 // is fenced or unregistered, or after its replica was reassigned.
 //
-// So the epochs since the start of an older broker count as ended only when another process has
+// So the epochs since the start of a Kafka broker count as ended only when another process has
 // registered with the broker's id.
 
-// noteProcess records the epochs at which a new process of an older broker starts, and forgets them
-// when the broker is upgraded. Call it before b is stored.
+// noteProcess records the epochs at which a new process of a Kafka broker starts, and forgets them
+// when the broker moves to gregor. Call it before b is stored.
 func (d *Delta) noteProcess(b *Broker) {
 	list := &d.next.formerOwners
 	if HasTrash(b.Features) {
@@ -28,21 +28,21 @@ func (d *Delta) noteProcess(b *Broker) {
 	hasRestarted := old != nil && old.Incarnation != b.Incarnation
 	isNew := old == nil && !hasKey(list.starts, intKey(b.ID))
 	if hasRestarted || isNew {
-		setValue(&list.starts, d.owner, intKey(b.ID), OlderBrokerStart{BrokerID: b.ID, Epochs: d.next.offsetsEpochs()})
+		setValue(&list.starts, d.owner, intKey(b.ID), KafkaBrokerStart{BrokerID: b.ID, Epochs: d.next.offsetsEpochs()})
 	}
 }
 
-// endEpochs returns a leader epoch for each partition of __consumer_offsets. No older broker can
+// endEpochs returns a leader epoch for each partition of __consumer_offsets. No Kafka broker can
 // still write in a lower one.
 func (i *Image) endEpochs() []int32 {
-	var older []int32
+	var kafka []int32
 	for start := range allValues(i.formerOwners.starts) {
-		older = append(older, start.BrokerID)
+		kafka = append(kafka, start.BrokerID)
 	}
 	ends := i.offsetsEpochs()
 	for p := range ends {
-		// An unregistered replica may be an older broker whose start is lost.
-		for _, id := range slices.Concat(older, i.Partition(ident.OffsetsTopic, int32(p)).Replicas) {
+		// An unregistered replica may be a Kafka broker whose start is lost.
+		for _, id := range slices.Concat(kafka, i.Partition(ident.OffsetsTopic, int32(p)).Replicas) {
 			if b := i.Broker(id); b == nil || !HasTrash(b.Features) {
 				ends[p] = min(ends[p], i.firstEpochOf(id, p))
 			}
@@ -51,7 +51,7 @@ func (i *Image) endEpochs() []int32 {
 	return ends
 }
 
-// firstEpochOf returns the first epoch in which the last process of an older broker can have led a
+// firstEpochOf returns the first epoch in which the last process of a Kafka broker can have led a
 // partition of __consumer_offsets.
 func (i *Image) firstEpochOf(broker int32, partition int) int32 {
 	if epochs := valueAt(i.formerOwners.starts, intKey(broker)).Epochs; partition < len(epochs) {

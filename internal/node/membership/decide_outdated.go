@@ -1,0 +1,61 @@
+package membership
+
+import (
+	"errors"
+	"slices"
+
+	"gregor/internal/metadata"
+	"gregor/internal/network/peer"
+)
+
+// A node does not start beside a node of gregor 0.1.0 to 0.3.0. Only an answer of that node counts.
+// Its registration does not, because that stays in the metadata when all nodes are stopped for an
+// upgrade. The controllers are asked before this node writes anything. The brokers are known from
+// the metadata, and are asked before this node touches a partition.
+
+// outdatedNode returns a finding if a node has turned out to run a release before 0.4.0.
+func outdatedNode(s *situation) *Finding {
+	for _, p := range s.peersToAsk() {
+		if err := s.Answers[p.Addr].Err; errors.Is(err, peer.ErrOutdated) {
+			return because("%v", err)
+		}
+	}
+	return nil
+}
+
+// noControllerAsked delays the start until the first controller has answered, so that the first
+// node of a rolling upgrade is refused before it opens its metadata log. It does not wait for all
+// of them, because one silent controller would then slow down every restart.
+func noControllerAsked(s *situation) *Finding {
+	controllers := s.controllers()
+	hasAnswered := func(p Peer) bool {
+		_, ok := s.heard(p.Addr)
+		return ok
+	}
+	if s.Joined != "" || s.allTried(controllers) || slices.ContainsFunc(controllers, hasAnswered) {
+		return nil
+	}
+	return because("waiting for the first answer of a controller; asked %s", s.statusOf(controllers))
+}
+
+// unknownBrokers returns the other unfenced brokers whose registration is not one of gregor 0.4.0
+// or later. Each has ended, or runs Apache Kafka or an outdated release.
+func (s *situation) unknownBrokers() (brokers []Peer) {
+	if s.Metadata == nil || !s.Settings.Roles.Broker || s.Imported {
+		return nil
+	}
+	for b := range s.Metadata.Brokers() {
+		e, ok := b.Endpoint(s.Settings.BrokerListener)
+		if ok && b.ID != s.nodeID && !b.Fenced && !metadata.HasTrash(b.Features) {
+			brokers = append(brokers, Peer{ID: b.ID, Addr: e.Addr(), Broker: true})
+		}
+	}
+	return brokers
+}
+
+func unknownBrokersNotAsked(s *situation) *Finding {
+	if brokers := s.unknownBrokers(); !s.allTried(brokers) {
+		return because("waiting to see which program the other brokers run; asked %s", s.statusOf(brokers))
+	}
+	return nil
+}
