@@ -111,7 +111,7 @@ metadata:
     app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
   annotations:
-    gregor/pod-checksum: 9740cb122d68224b3bd5afcb30e074c682e4f709ac8bdf6f9ce175c52a27693b
+    gregor/pod-checksum: bf21cd3abdca62cd38cd74268ead60e69836dcaad39be480d31dc94030318b18
 spec:
   serviceName: gregor-nodes
   replicas: 3
@@ -184,10 +184,7 @@ spec:
               fi
               export CLUSTER_ID=${CLUSTER_ID:-auto}
               # Kubernetes would give a hung shutdown the rest of the long grace period. timeout passes SIGTERM on, and later kills the node.
-              if timeout --version >/dev/null 2>&1; then
-                exec timeout --foreground --preserve-status --kill-after 120 0 gregor container
-              fi
-              exec gregor container
+              exec timeout --foreground --preserve-status --kill-after 120 0 gregor container
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -219,16 +216,8 @@ spec:
                   - sh
                   - -c
                   - |
-                    url=http://localhost:8092
-                    if gregor pod --help >/dev/null 2>&1; then
-                      exec gregor pod await-stop --url "$url" --timeout-seconds 2592000 \
-                        --staying "gregor-ready.$POD_NAMESPACE.svc.cluster.local."
-                    fi
-                    # An older image cannot tell when waiting is useless, so it does not wait for days.
-                    ask() { wget -q --spider -T 5 "$url/$1"; }
-                    now() { IFS=. read -r seconds _ </proc/uptime; }
-                    now; end=$((seconds + 120))
-                    while [ "$seconds" -lt "$end" ] && ask ready && ! ask 'ready?restart'; do sleep 1; now; done
+                    exec gregor pod await-stop --url http://localhost:8092 --timeout-seconds 2592000 \
+                      --staying "gregor-ready.$POD_NAMESPACE.svc.cluster.local."
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
             - {name: config, mountPath: /mnt/shared/config, readOnly: true}

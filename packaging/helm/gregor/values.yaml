@@ -177,5 +177,5 @@ affinity: {}
 # An entry needs only its topologyKey. The defaults are maxSkew 1, ScheduleAnyway, and the labels of the brokers.
 topologySpreadConstraints: []
 
-# Do not set this. It is missing if --reuse-values has brought the defaults of an earlier chart.
+# Do not set this. If it is missing, --reuse-values has brought the defaults of a chart before 0.4.0, and the upgrade is refused.
 valuesVersion: 2

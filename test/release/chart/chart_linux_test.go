@@ -11,12 +11,13 @@ import (
 	"gregor/test/kit"
 	"gregor/test/kit/docker"
 	"gregor/test/kit/kubernetes"
+	"gregor/test/kit/releases"
 )
 
 const chart = "../../../packaging/helm/gregor"
 
-// releasedCommits are those of the releases that had a chart.
-var releasedCommits = []string{"c09a720542af603a481969bfefac7cf9b1887b59", "988d7466ed3488e268cc9e334fcd6451ae406727"}
+// latestRelease is the commit of the latest release, whose chart must be upgradable.
+var latestRelease = releases.Commit(releases.Latest)
 
 func begin(t *testing.T) {
 	if os.Getenv("GREGOR_PACKAGES") == "" {

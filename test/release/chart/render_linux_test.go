@@ -8,6 +8,7 @@ import (
 
 	"gregor/internal/config"
 	"gregor/test/kit"
+	"gregor/test/kit/releases"
 )
 
 const template = "helm template gregor " + chart + " "
@@ -18,18 +19,29 @@ func TestManifestsAreTheChart(t *testing.T) {
 	host(t, "helm lint --strict "+chart)
 }
 
-// With --reuse-values, the values.yaml of the installed chart replaces the present one.
-func TestDefaultsOfReleasedChartsGiveTheSameObjects(t *testing.T) {
+// withDefaultsOf returns a command that renders the chart with the values.yaml of a commit, as an
+// upgrade with --reuse-values does.
+func withDefaultsOf(t *testing.T, commit string) (template string) {
+	mixed := releasedChart(t, commit)
+	host(t, "cp -r "+chart+"/{templates,values.schema.json} "+mixed)
+	return "helm template gregor " + mixed + " "
+}
+
+func TestDefaultsOfTheReleasedChartGiveTheSameObjects(t *testing.T) {
 	begin(t)
-	for _, commit := range releasedCommits {
-		mixed := releasedChart(t, commit)
-		host(t, "cp -r "+chart+"/{templates,values.schema.json} "+mixed)
-		for _, flags := range []string{
-			"",
-			"--set externalAccess.enabled=true,rack.enabled=true,metrics.podMonitor.enabled=true,sasl.existingSecret=s,scaleDown.from=4",
-		} {
-			host(t, "helm template gregor "+mixed+" "+flags+" | diff - <("+template+flags+")")
-		}
+	mixed := withDefaultsOf(t, latestRelease)
+	for _, flags := range []string{
+		"",
+		"--set externalAccess.enabled=true,rack.enabled=true,metrics.podMonitor.enabled=true,sasl.existingSecret=s,scaleDown.from=4",
+	} {
+		host(t, mixed+flags+" | diff - <("+template+flags+")")
+	}
+}
+
+func TestDefaultsOfAnOutdatedChartAreRefused(t *testing.T) {
+	begin(t)
+	if got := host(t, "! "+withDefaultsOf(t, releases.Commit("0.3.0"))); !strings.Contains(got, "--reset-then-reuse-values") {
+		t.Errorf("the refusal is %q, want the advice to reset the defaults", got)
 	}
 }
 

@@ -23,17 +23,17 @@ func upgradeWaitsForAPodThatFails(r release) {
 	r.consume("before", "meanwhile")
 }
 
-// The release begins with the last released chart, whose ConfigMap has no checksum in its name.
+// The release begins with the last released chart.
 func oldSettingsStayWhileUsed(r release) {
 	const all = "kubectl get configmap,secret -l app.kubernetes.io/name=gregor -o yaml"
-	r.apply("helm install gregor " + releasedChart(r.t, releasedCommits[1]) + retention(1))
+	r.apply("helm install gregor " + releasedChart(r.t, latestRelease) + retention(1))
 	r.setDown("gregor-2", true) // This holds the upgrades back.
 	r.keepsPods("gregor-0 gregor-1", func() {
 		r.Sh(upgrade + retention(2) + ` --set 'config.ssl\.key\.password=hush'`)
 		r.Sh(upgrade + retention(3))
 		r.Sh(upgrade + retention(4))
 	})
-	r.Sh("kubectl get configmap gregor -o yaml", "hours=1\n")
+	r.Sh("kubectl get configmap -o yaml", "hours=1\n")
 	r.Sh("! kubectl get configmap,statefulset -o yaml | grep hush")
 	r.SetDown("gregor-2", false)
 	r.awaitRollout()
@@ -90,9 +90,9 @@ func badUpgradeIsRolledBack(r release) {
 	r.Await("inside gregor-0 curl -fsS localhost:8081/schemas/types", "AVRO")
 }
 
-// A cluster of one pod from the first chart grows to two and three, and is upgraded at each size.
+// A cluster of one pod from the released chart grows to two and three, and is upgraded at each size.
 func releasedChartGrows(r release) {
-	r.apply("helm install gregor " + releasedChart(r.t, releasedCommits[0]) + " --set replicas=1,controllers=1")
+	r.apply("helm install gregor " + releasedChart(r.t, latestRelease) + " --set replicas=1,controllers=1")
 	r.Sh(topics + " --create --topic t")
 	r.produce("gregor-0", "one")
 	r.apply(upgrade)

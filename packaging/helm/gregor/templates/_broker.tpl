@@ -1,4 +1,4 @@
-{{/* The template of the brokers' pods. Its scripts must also run in the images of earlier releases, because image.tag may name one. */}}
+{{/* The template of the brokers' pods. */}}
 {{- define "gregor.brokerPod" -}}
 {{- $web := include "gregor.web" . | fromYaml }}
 {{- $extra := include "gregor.extraVolumes" . | fromYaml }}
@@ -13,7 +13,7 @@ spec:
   # Kubernetes fills in this old field otherwise, and restores the name from it after a revision has removed the account.
   serviceAccount: {{ quote . }}
   {{- end }}
-  terminationGracePeriodSeconds: {{ add (include "gregor.waitSeconds" .) .Values.shutdownSeconds }}
+  terminationGracePeriodSeconds: {{ add .Values.waitForSyncSeconds .Values.shutdownSeconds }}
   {{- include "gregor.placement" . | nindent 2 }}
   {{- if $locates }}
   initContainers: {{- include "gregor.locate" . | nindent 4 }}
@@ -164,7 +164,9 @@ read -r KAFKA_BROKER_RACK </mnt/location/rack || exit
 export KAFKA_BROKER_RACK
 {{- end }}
 {{- with include "gregor.external" . | fromYaml }}
+{{- if $.Values.extraEnvVarsSecret }}
 {{ include "gregor.refuseOpenExternalScript" $ }}
+{{- end }}
 {{- if .addresses }}
 set --{{ range .addresses }} '{{ . }}'{{ end }}
 shift "$KAFKA_NODE_ID" || exit
@@ -182,23 +184,11 @@ if [ "$KAFKA_NODE_ID" -lt {{ .Values.controllers }} ]; then
 fi
 export CLUSTER_ID=${CLUSTER_ID:-auto}
 # Kubernetes would give a hung shutdown the rest of the long grace period. timeout passes SIGTERM on, and later kills the node.
-if timeout --version >/dev/null 2>&1; then
-  exec timeout --foreground --preserve-status --kill-after {{ .Values.shutdownSeconds }} 0 gregor container
-fi
-exec gregor container
+exec timeout --foreground --preserve-status --kill-after {{ .Values.shutdownSeconds }} 0 gregor container
 {{- end }}
 
 {{- define "gregor.stopScript" -}}
-{{- $web := include "gregor.web" . | fromYaml }}
-{{- $seconds := include "gregor.waitSeconds" . -}}
-url={{ $web.scheme }}://localhost:{{ $web.port }}
-if gregor pod --help >/dev/null 2>&1; then
-  exec gregor pod await-stop --url "$url" --timeout-seconds {{ $seconds }} \
-    --staying "{{ include "gregor.name" . }}-ready.$POD_NAMESPACE.svc.{{ trimSuffix "." .Values.clusterDomain }}."
-fi
-# An older image cannot tell when waiting is useless, so it does not wait for days.
-ask() { wget -q --spider -T 5 "$url/$1"; }
-now() { IFS=. read -r seconds _ </proc/uptime; }
-now; end=$((seconds + {{ eq $seconds (include "gregor.defaultWaitSeconds" .) | ternary 120 $seconds }}))
-while [ "$seconds" -lt "$end" ] && ask ready && ! ask 'ready?restart'; do sleep 1; now; done
+{{- $web := include "gregor.web" . | fromYaml -}}
+exec gregor pod await-stop --url {{ $web.scheme }}://localhost:{{ $web.port }} --timeout-seconds {{ int .Values.waitForSyncSeconds }} \
+  --staying "{{ include "gregor.name" . }}-ready.$POD_NAMESPACE.svc.{{ trimSuffix "." .Values.clusterDomain }}."
 {{- end }}

@@ -4,9 +4,6 @@
 automountServiceAccountToken: {{ (.Values.serviceAccount).automountServiceAccountToken | default false }}
 enableServiceLinks: false
 {{- $context := .Values.podSecurityContext | default dict }}
-{{- if not .Values.valuesVersion }}
-{{- $context = mergeOverwrite (dict "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000) $context }}
-{{- end }}
 {{- if include "gregor.assignsIDs" . }}
 {{- range $key, $id := pick $context "runAsUser" "runAsGroup" "fsGroup" }}
 {{- if eq (int $id) 1000 }}

@@ -1,6 +1,6 @@
 {{- /*
 helm upgrade --reuse-values takes the defaults of the installed chart, and not those of values.yaml. So a template must give the
-same result whether a value that an earlier chart lacked is missing or has its default.
+same result whether a value that the chart of 0.4.0 lacked is missing or has its default.
 */}}
 
 {{/* Never just "kafka": a Service of that name gives the pods of its namespace variables that look like settings. */}}
@@ -47,14 +47,6 @@ annotations: {{- nindent 2 . }}
 helm.sh/resource-policy: keep
 argocd.argoproj.io/sync-options: Prune=false
 argocd.argoproj.io/compare-options: IgnoreExtraneous
-{{- end }}
-
-{{- define "gregor.defaultWaitSeconds" }}2592000{{ end }}
-
-{{/* The 120 of earlier charts was only their default, and would let an upgrade break the quorum. */}}
-{{- define "gregor.waitSeconds" -}}
-{{- $seconds := int .Values.waitForSyncSeconds }}
-{{- and (eq $seconds 120) (not .Values.valuesVersion) | ternary (include "gregor.defaultWaitSeconds" .) $seconds }}
 {{- end }}
 
 {{/* Empty if the registry is off. */}}

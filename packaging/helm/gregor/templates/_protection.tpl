@@ -63,15 +63,13 @@ logins: [{{ if $sasl }}SASL, {{ end }}{{ if and $tls $certificates }}certificate
 {{- end }}
 
 {{/*
-The two cases that the node cannot catch. An older one ignores listener.protection.map. And the users of KAFKA_CLIENT_USERS become
-a setting of EXTERNAL itself, so they look intended also if extraEnvVarsSecret gives BROKER other users.
+The case that the node cannot catch. The users of KAFKA_CLIENT_USERS become a setting of EXTERNAL itself, so they look intended also
+if extraEnvVarsSecret gives BROKER other users.
 */}}
 {{- define "gregor.refuseOpenExternalScript" -}}
-refuse() { echo "The listener EXTERNAL may be more open than BROKER: $1" >&2; exit 1; }
-gregor pod --help >/dev/null 2>&1 || refuse "this image cannot compare them; raise image.tag"
-{{- if .Values.extraEnvVarsSecret }}
 users() { env | grep -Eq "^KAFKA_(CFG_)?LISTENER_NAME_$1_PLAIN_SASL_JAAS_CONFIG"; }
-[ -z "$KAFKA_CLIENT_USERS$KAFKA_CLIENT_USERS_FILE" ] || ! users BROKER || users EXTERNAL ||
-  refuse "also set the variable KAFKA_LISTENER_NAME_EXTERNAL_PLAIN_SASL_JAAS_CONFIG"
-{{- end }}
+if [ -n "$KAFKA_CLIENT_USERS$KAFKA_CLIENT_USERS_FILE" ] && users BROKER && ! users EXTERNAL; then
+  echo "The listener EXTERNAL may be more open than BROKER: also set the variable KAFKA_LISTENER_NAME_EXTERNAL_PLAIN_SASL_JAAS_CONFIG" >&2
+  exit 1
+fi
 {{- end }}

@@ -25,7 +25,7 @@ that Helm deletes them. If one of these upgrades fails, the two steps are repeat
 {{- $old := .metadata.name }}
 {{- $text := dig "data" "server.properties" "" . }}
 {{- $isOurs := dig "metadata" "annotations" "meta.helm.sh/release-name" "" . | eq $.Release.Name }}
-{{- /* Earlier charts had one ConfigMap, without a checksum in its name. */}}
+{{- /* A ConfigMap without a checksum in its name may be left from a chart before 0.4.0. */}}
 {{- if and $text $isOurs (ne $old $current) (regexMatch (printf "^%s(-[0-9a-f]{10})?$" $name) $old) }}
 {{- $settings := dict "kind" $kind "name" $old "text" (eq $kind "Secret" | ternary (b64dec $text) $text) }}
 {{- if has $old $used }}
