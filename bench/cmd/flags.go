@@ -65,7 +65,7 @@ func parse(args []string) (*command, error) {
 	f.IntVar(&c.settings.Partitions, "partitions", distant.Default.Partitions, "distant: partitions in the cases with slow syncs")
 	f.IntVar(&c.settings.CatchUpMB, "catch-up-mb", distant.Default.CatchUpMB, "distant: the size of the partition that catches up")
 	f.Float64Var(&c.tolerance, "tolerance", 1, "distant, settings: the factor by which a figure may miss its goal")
-	release := f.String("release", "", "also measure the release of this number, such as 0.3.0, which is built from the git history")
+	release := f.String("release", "", "also measure the release of this number, such as 0.4.0, which is built from the git history")
 	f.Func("set", "KEY=VALUE of server.properties, for every server that reads it; may be repeated", func(s string) error {
 		c.settings.Extra = append(c.settings.Extra, s)
 		return nil

@@ -7,7 +7,7 @@
 //	build/bench plot docs/performance/figures.json build/plots
 //	build/bench -cases large -gregor before=/tmp/old/gregor -gregor after=build/gregor
 //	build/bench -cases 'prod-.*' -servers gregor -profiles build/profiles
-//	build/bench distant -cases 'distant-acks|distant-catch-up' -round-trip 10ms -release 0.3.0
+//	build/bench distant -cases 'distant-acks|distant-catch-up' -round-trip 10ms -release 0.4.0
 //	build/bench settings -cases 'settings-fetch-.*'
 //	build/bench mirror -cases mirror-delay
 //	build/bench backup -servers gregor -cases 'backup-s3-.*'

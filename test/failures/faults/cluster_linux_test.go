@@ -186,8 +186,8 @@ func (c *cluster) start() {
 func (c *cluster) options(more ...kgo.Opt) []kgo.Opt {
 	usual := []kgo.Opt{kgo.SeedBrokers(c.seeds()...)}
 	if c.distant {
-		// Apache Kafka and earlier releases often refuse the first write of a transaction when its
-		// coordinator is far away. By default the client would then wait for 5 s.
+		// Apache Kafka often refuses the first write of a transaction when its coordinator is far
+		// away. By default the client would then wait for 5 s.
 		usual = append(usual, kgo.MetadataMinAge(100*time.Millisecond))
 	}
 	return slices.Concat(usual, c.login, more)

@@ -138,7 +138,7 @@ func TestMoveChecksFirst(t *testing.T) {
 	n, quorum := nodes[0], votersOption(nodes...)
 	stop(n)
 	stop(zooKeeper)
-	olderZooKeeper, olderBroker := backUp(t, zooKeeper.dataDir()), backUp(t, n.dataDir())
+	olderZooKeeper, kafkaBroker := backUp(t, zooKeeper.dataDir()), backUp(t, n.dataDir())
 	useZooKeeper := func(data string) (old string) {
 		stop(zooKeeper)
 		old = putInPlace(t, zooKeeper.dataDir(), data)
@@ -157,7 +157,7 @@ func TestMoveChecksFirst(t *testing.T) {
 	n.set(logDirs(n.dataDir()))
 	expectNoMove(nodes, quorum, "second at its last start")
 	n.set(bothDisks)
-	newest := putInPlace(t, n.dataDir(), olderBroker)
+	newest := putInPlace(t, n.dataDir(), kafkaBroker)
 	expectNoMove(nodes, quorum, "is an older copy")
 	putInPlace(t, n.dataDir(), newest)
 	newest = useZooKeeper(olderZooKeeper)

@@ -1,31 +1,42 @@
 package upgrade
 
 import (
-	"strings"
 	"testing"
 
 	"gregor/test/kit"
 )
 
-// TestBackupOfAReleaseIsRestored saves a node of an old release, and restores it into an upgraded
-// one. After a rollback the old release must serve the restored topic.
+// TestBackupOfAReleaseIsRestored restores what gregor backup of the release has stored. Then the
+// current version adds a generation to that store, and the release must be able to restore it.
 func TestBackupOfAReleaseIsRestored(t *testing.T) {
-	fromReleases(t, func(t *testing.T, old release) {
-		current, url := kit.Binary(t), kit.FileURL(t.TempDir())
-		source, target := startSource(t, old.binary), startNode(t, old)
-		kit.MustTool(t, "backup", append([]string{"create"}, source.command("--to "+url)...)...)
-		restore := func() []string { return append([]string{"restore"}, target.command("--execute --from "+url)...) }
-		if r := kit.Tool(kit.Context(t), t, "", "backup", restore()...); r.Code != 1 || !strings.Contains(r.Stderr, "release") {
-			t.Fatalf("the old release must be refused as a target: %+v", r)
-		}
-		target.replace(target.nodes[0], current)
-		kit.MustTool(t, "backup", restore()...)
+	fromSomeReleases(t, isLatest, func(t *testing.T, old release) {
+		url := kit.FileURL(t.TempDir())
+		source := startSource(t, old)
+		source.oldTool("backup create", "--to "+url)
+		kit.MustTool(t, "backup", "verify", "--from", url)
+		target := startNode(t, release{binary: kit.Binary(t)})
+		kit.MustTool(t, "backup", append([]string{"restore"}, target.command("--execute --from "+url)...)...)
 		target.checkMirrored(10)
 
-		target.replace(target.nodes[0], old.binary)
-		target.writeMirrored(10, 15)
-		target.replace(target.nodes[0], current)
-		target.writeMirrored(15, 20)
-		target.checkMirrored(20)
+		source.replace(source.nodes[0], kit.Binary(t))
+		source.writeMirrored(10, 15)
+		kit.MustTool(t, "backup", append([]string{"create"}, source.command("--to "+url)...)...)
+		target = startNode(t, old)
+		target.oldTool("backup restore", "--execute --from "+url)
+		target.checkMirrored(15)
+	})
+}
+
+// TestTrashOfAReleaseIsRestored restores a topic that the release has deleted, and the other way
+// round.
+func TestTrashOfAReleaseIsRestored(t *testing.T) {
+	fromSomeReleases(t, isLatest, func(t *testing.T, old release) {
+		s := startSource(t, old, "deleted.topic.retention.ms=3600000")
+		for _, binary := range []string{kit.Binary(t), old.binary} {
+			s.tool("topics", "--delete --topic "+mirroredTopic)
+			s.replace(s.nodes[0], binary)
+			kit.Must(t, run("", binary, append([]string{"trash", "restore", mirroredTopic}, s.command("--execute")...)...))
+			s.checkMirrored(10)
+		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -40,8 +41,8 @@ func startArchive(t *testing.T, start func(extra ...string) *site) *archive {
 }
 
 // awaitFirstSegmentDeleted waits until the followers have deleted their first local segment too. A
-// replica that restarts with it cannot rule out that an older release is deleting the remote copy,
-// and keeps its local segments for five minutes (docs/reference/tiered-storage.md).
+// replica that restarts with it cannot rule out that Apache Kafka is deleting the remote copy, and
+// keeps its local segments for five minutes (docs/reference/tiered-storage.md).
 func (a *archive) awaitFirstSegmentDeleted() {
 	for _, n := range a.nodes {
 		kit.Eventually(a.t, func() error {
@@ -106,59 +107,84 @@ func (a *archive) restoreWith(binary, family string, options ...string) {
 	a.extend("after a restore")
 }
 
-// TestBucketOfAReleaseIsRestored checks restores across versions. First the current version
-// restores from a bucket that an old release wrote. It then writes to the bucket, and the old
-// release must be able to restore from it. At last gregor backup restores what that one has
-// written.
+// TestBucketOfAReleaseIsRestored restores from a bucket that a release has written, with both
+// commands that can do so. The latest release must also be able to restore what the current version
+// has written there.
 func TestBucketOfAReleaseIsRestored(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
-		a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
-		a.restoreWith(kit.Binary(t), "tiered")
-		a.saveBackup()
-		a.restoreWith(old.binary, "tiered")
-		a.saveBackup()
-		a.restoreWith(kit.Binary(t), "backup", "--from", kit.FileURL(a.bucket))
-	})
-}
-
-// TestOneNodeKeepsItsBucket upgrades and downgrades a single node in place. Each version must
-// continue to upload segments without any action by the operator.
-func TestOneNodeKeepsItsBucket(t *testing.T) {
-	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
-		a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
-		for _, end := range []func(){a.stop, func() { a.nodes[0].Kill() }} {
-			for _, binary := range []string{kit.Binary(t), old.binary} {
-				end()
-				a.start(binary)
-				a.extend(filepath.Base(binary))
-			}
-		}
-		a.replace(a.nodes[0], kit.Binary(t))
-		a.extend("after the last upgrade")
-		kit.MustTool(t, "tiered", append([]string{"check"}, a.command("--verify")...)...)
-	})
-}
-
-// TestRollingUpgradeKeepsTheBucket does a rolling upgrade and a rolling rollback. Right after its
-// restart, each node must be able to upload segments, even while other nodes run the other version.
-func TestRollingUpgradeKeepsTheBucket(t *testing.T) {
-	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
-		for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
-			t.Run(name, func(t *testing.T) {
-				if onZooKeeper {
-					kit.SoakOnly(t)
-				}
+		for _, family := range []string{"tiered", "backup"} {
+			t.Run(family, func(t *testing.T) {
 				t.Parallel()
-				a := startArchive(t, func(extra ...string) *site { return startCluster(t, old, onZooKeeper, extra...) })
-				for _, binary := range []string{kit.Binary(t), old.binary, kit.Binary(t)}[:kit.Size(2, 3)] {
-					for i, replicas := range [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}} {
-						a.replace(a.nodes[i], binary)
-						a.elect(archiveTopic, replicas...)
-						a.extend(fmt.Sprintf("node %d runs %s", i+1, filepath.Base(binary)))
-					}
+				a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
+				var options []string
+				if family == "backup" {
+					options = []string{"--from", kit.FileURL(a.bucket)}
 				}
-				kit.MustTool(t, "tiered", append([]string{"check"}, a.command("--verify")...)...)
+				a.restoreWith(kit.Binary(t), family, options...)
+				if isLatest(old) {
+					a.saveBackup()
+					a.restoreWith(old.binary, family, options...)
+				}
 			})
 		}
+	})
+}
+
+// TestBucketIsKeptByOneNode upgrades a single node in place. After an outdated release, the node
+// must serve the remote records, and say which command lets it write again. With the latest
+// release, each version must continue to upload segments by itself.
+func TestBucketIsKeptByOneNode(t *testing.T) {
+	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
+		for name, end := range endings {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
+				end(a.site)
+				a.start(kit.Binary(t))
+				if isOutdated(old) {
+					a.claimAsAdvised()
+				}
+				a.extend("after the upgrade")
+				kit.MustTool(t, "tiered", append([]string{"check"}, a.command("--verify")...)...)
+				if isLatest(old) {
+					end(a.site)
+					a.start(old.binary)
+					a.extend("after the rollback")
+				}
+			})
+		}
+	})
+}
+
+// claimAsAdvised checks that the remote records are served, and runs the command that the log and
+// gregor doctor advise.
+func (a *archive) claimAsAdvised() {
+	const advice = "gregor tiered claim --own-topics --execute"
+	kit.SameRecords(a.t, a.records, kit.ReadPartition(a.t, a.nodes[0].Addr, archiveTopic, 0, -1))
+	kit.AwaitText(a.t, a.nodes[0].Log, advice)
+	kit.AwaitText(a.t, func() string {
+		return kit.Tool(kit.Context(a.t), a.t, "", "doctor", a.command("--interval-ms 100")...).Stdout
+	}, advice)
+	kit.MustTool(a.t, "tiered", append(strings.Fields(advice)[2:], a.command("")...)...)
+}
+
+// TestBucketIsKeptInARollingUpgrade does a rolling upgrade and a rolling rollback. Right after its
+// restart, each node must be able to upload segments, even while other nodes run the other version.
+func TestBucketIsKeptInARollingUpgrade(t *testing.T) {
+	fromSomeReleases(t, isLatest, func(t *testing.T, old release) {
+		onClusters(t, func(t *testing.T, onZooKeeper bool) {
+			if onZooKeeper {
+				kit.SoakOnly(t)
+			}
+			a := startArchive(t, func(extra ...string) *site { return startCluster(t, old, onZooKeeper, extra...) })
+			for _, binary := range []string{kit.Binary(t), old.binary} {
+				for i, replicas := range [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}} {
+					a.replace(a.nodes[i], binary)
+					a.elect(archiveTopic, replicas...)
+					a.extend(fmt.Sprintf("node %d runs %s", i+1, filepath.Base(binary)))
+				}
+			}
+			kit.MustTool(t, "tiered", append([]string{"check"}, a.command("--verify")...)...)
+		})
 	})
 }

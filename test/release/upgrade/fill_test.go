@@ -259,27 +259,6 @@ func (d *data) carryOn() {
 	}
 }
 
-// addNewMetadata writes kinds of metadata that are new, but need no higher feature level. After a
-// downgrade, the old version must start with this metadata and preserve it. The returned function
-// checks that it is still there.
-func (d *data) addNewMetadata() (verify func()) {
-	added := map[string]string{
-		"--user alice":    "SCRAM-SHA-256=[password=secret]",
-		"--group readers": "consumer.session.timeout.ms=50000", "--client-metrics all": "interval.ms=60000",
-	}
-	for entity, config := range added {
-		d.tool("configs", "--alter "+entity+" --add-config "+config)
-	}
-	return func() {
-		for entity, config := range added {
-			want, _, _ := strings.Cut(config, "[")
-			if out := d.tool("configs", "--describe "+entity); !strings.Contains(out, want) {
-				d.t.Errorf("%s has lost %s: %s", entity, want, out)
-			}
-		}
-	}
-}
-
 // useNewFeatures switches a group from before the upgrade to group.protocol=consumer, which the
 // oldest release lacks. The group must resume at its committed offset.
 func (d *data) useNewFeatures() {

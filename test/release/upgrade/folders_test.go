@@ -14,14 +14,14 @@ import (
 
 // An earlier release creates a data folder with `gregor up`. The current build must start on both
 // the folder and a copy of it, and deleting a topic in the copy must not affect the original.
-// Afterwards the earlier release must still start on the original.
+// Afterwards the latest release must still start on the original.
 func TestFoldersOfUp(t *testing.T) {
 	fromReleases(t, func(t *testing.T, old release) {
 		if !old.hasTiering {
 			kit.SoakOnly(t)
 		}
 		modes := []string{"--brokers=1", "--brokers=2"}
-		if !old.oldFormat {
+		if old.hasLogins {
 			modes = append(modes, "--secure")
 		}
 		for _, mode := range modes {
@@ -50,7 +50,9 @@ func copyFolderOfUp(t *testing.T, old release, mode string) {
 		t.Errorf("%s: want a store of its own only for a copy of tiered data:\n%s", mode, out)
 	}
 	topicOnUp(t, kit.Binary(t), args, data, "--describe")
-	topicOnUp(t, old.binary, args, data, "--describe")
+	if isLatest(old) {
+		topicOnUp(t, old.binary, args, data, "--describe")
+	}
 }
 
 // topicOnUp starts `gregor up`, runs kafka-topics with the given action on the topic "kept", and

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"gregor/test/kit"
@@ -17,8 +16,8 @@ const (
 )
 
 // startSource starts a node that has ten records, and a group that has read four of them.
-func startSource(t *testing.T, binary string) *site {
-	s := startNode(t, release{binary: binary})
+func startSource(t *testing.T, old release, extra ...string) *site {
+	s := startNode(t, old, extra...)
 	kit.CreateTopic(t, s.nodes[0].Addr, mirroredTopic, 1)
 	s.writeMirrored(0, 10)
 	var offsets kadm.Offsets
@@ -57,78 +56,22 @@ func (s *site) checkMirrored(end int) {
 	}
 }
 
-// mirrorCommand returns the arguments of a subcommand of gregor mirror.
-func (s *site) mirrorCommand(command, args string) []string {
-	return append([]string{command, "move"}, s.command(args)...)
-}
-
-func (s *site) createMirror(source *site) []string {
-	return s.mirrorCommand("create", "--topics mirrored --groups mirrored.* --source "+source.nodes[0].Addr)
-}
-
-// TestMirrorBetweenReleases lets an upgraded node mirror a node of the old release. After the
-// promotion the old release must serve the copy.
-func TestMirrorBetweenReleases(t *testing.T) {
-	fromReleases(t, func(t *testing.T, old release) {
-		current := kit.Binary(t)
-		source, target := startSource(t, old.binary), startNode(t, old)
-		kit.CreateTopic(t, target.nodes[0].Addr, "own", 1)
-		r := kit.Tool(kit.Context(t), t, "", "mirror", target.createMirror(source)...)
-		if r.Code != 1 || !strings.Contains(r.Stderr, "release") {
-			t.Fatalf("the old release must be refused as a target: %+v", r)
+// TestMirrorOfAReleaseGoesOn upgrades a node while it mirrors a topic, rolls it back, and upgrades
+// it again. Each version must continue the copy.
+func TestMirrorOfAReleaseGoesOn(t *testing.T) {
+	fromSomeReleases(t, isLatest, func(t *testing.T, old release) {
+		source, target := startSource(t, old), startNode(t, old)
+		target.oldTool("mirror create move", "--topics mirrored --groups mirrored.* --source "+source.nodes[0].Addr)
+		end := int64(10)
+		target.awaitEnd(mirroredTopic, end)
+		for _, binary := range []string{kit.Binary(t), old.binary, kit.Binary(t)} {
+			target.replace(target.nodes[0], binary)
+			source.writeMirrored(end, end+5)
+			end += 5
+			target.awaitEnd(mirroredTopic, end)
 		}
-		target.replace(target.nodes[0], current)
-		kit.MustTool(t, "mirror", target.createMirror(source)...)
-		source.writeMirrored(10, 15)
-		kit.MustTool(t, "mirror", target.mirrorCommand("promote", "--execute")...)
-		target.checkMirrored(15)
-
-		target.replace(target.nodes[0], old.binary)
-		target.writeMirrored(15, 20)
-		target.checkMirrored(20)
-
-		target.replace(target.nodes[0], current)
-		target.writeMirrored(20, 25)
-		target.checkMirrored(25)
-		kit.MustTool(t, "mirror", target.mirrorCommand("delete", "")...)
+		kit.MustTool(t, "mirror", append([]string{"promote", "move"}, target.command("--execute")...)...)
+		target.writeMirrored(end, end+5)
+		target.checkMirrored(int(end + 5))
 	})
-}
-
-// TestMirrorKeepsOldBrokersOut checks that no release which would accept writes to a mirrored topic
-// is in the cluster together with such a topic.
-func TestMirrorKeepsOldBrokersOut(t *testing.T) {
-	t.Parallel()
-	old, current := released[len(released)-1], kit.Binary(t)
-	for name, onZooKeeper := range map[string]bool{"controllers": false, "zookeeper": true} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			source, target := startSource(t, current), startCluster(t, old, onZooKeeper)
-			last := target.nodes[2]
-			target.replace(target.nodes[0], current)
-			target.replace(target.nodes[1], current)
-			r := kit.Tool(kit.Context(t), t, "", "mirror", target.createMirror(source)...)
-			if r.Code != 1 || !strings.Contains(r.Stderr, "roker 3") {
-				t.Fatalf("a cluster with an old node must be refused as a target: %+v", r)
-			}
-			kit.Must(t, last.Stop())
-			r = kit.Tool(kit.Context(t), t, "", "mirror", target.createMirror(source)...)
-			if r.Code != 1 || !strings.Contains(r.Stderr, "older release") {
-				t.Fatalf("a cluster with an old node that is down must be refused as a target: %+v", r)
-			}
-			kit.Must(t, last.RestartAs(t, current))
-			target.awaitReplicas()
-			kit.MustTool(t, "mirror", target.createMirror(source)...)
-
-			kit.Must(t, last.Stop())
-			err := last.RestartAs(t, old.binary)
-			if err == nil || !strings.Contains(err.Error(), "UNSUPPORTED_VERSION") {
-				t.Fatalf("the old release must not join while a topic is mirrored: %v", err)
-			}
-			kit.MustTool(t, "mirror", target.mirrorCommand("promote", "--execute")...)
-			kit.Must(t, last.RestartAs(t, old.binary))
-			target.awaitReplicas()
-			target.writeMirrored(10, 15)
-			target.checkMirrored(15)
-		})
-	}
 }

@@ -111,6 +111,25 @@ func (s *site) stop() {
 	}
 }
 
+// kill ends all processes as a crash does.
+func (s *site) kill() {
+	for _, n := range s.nodes {
+		n.Kill()
+	}
+	if s.zoo != nil {
+		s.zoo.Kill()
+	}
+}
+
+// endings are the ways in which the old version can end before an upgrade.
+var endings = map[string]func(*site){"stopped": (*site).stop, "killed": (*site).kill}
+
+// oldTool runs a command of the release that the cluster ran before the upgrade.
+func (s *site) oldTool(command, args string) {
+	s.t.Helper()
+	kit.Must(s.t, run("", s.old.binary, append(strings.Fields(command), s.command(args)...)...))
+}
+
 func (s *site) start(binary string) {
 	s.t.Helper()
 	if s.zoo != nil {

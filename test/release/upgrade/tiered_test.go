@@ -10,12 +10,11 @@ import (
 	"gregor/test/kit"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // TestOldRecordsMoveToTieredStorage upgrades from a release without tiered storage, and enables
-// tiering on the existing topics. All their records must then be served from the remote store. A
-// mistaken rollback to the old release must not lose any remote record.
+// tiering on the existing topics. All their records must then be served from the remote store. No
+// remote record may be lost if the old release is started on the directories by mistake.
 func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
 		current := kit.Binary(t)
@@ -30,9 +29,7 @@ func TestOldRecordsMoveToTieredStorage(t *testing.T) {
 
 		d.stop()
 		err := node.RestartAs(t, old.binary)
-		if !old.oldFormat && (err == nil || !strings.Contains(err.Error(), "tiered storage is not supported")) {
-			t.Fatalf("the old version must refuse the store: %v", err)
-		}
+		// Release 0.2.0 refuses the setting, and 0.1.0 ignores it.
 		if err != nil {
 			node.Set("remote.log.storage.system.enable=false")
 			d.start(old.binary)
@@ -58,7 +55,7 @@ func (d *data) moveToStore() {
 }
 
 // TestRemoteRecordsOfAReleaseAreServed lets an old release upload records to the remote store. They
-// must be readable after an upgrade, and again after a rollback.
+// must be readable after an upgrade.
 func TestRemoteRecordsOfAReleaseAreServed(t *testing.T) {
 	fromSomeReleases(t, withTiering, func(t *testing.T, old release) {
 		d := fill(startNode(t, old))
@@ -69,86 +66,6 @@ func TestRemoteRecordsOfAReleaseAreServed(t *testing.T) {
 		d.nodes[0].Kill()
 		d.start(kit.Binary(t))
 		d.verify("after the upgrade")
-		d.stop()
-		d.start(old.binary)
-		d.verify("after the rollback")
-	})
-}
-
-// TestRollbackCostsNoRemoteRecords rolls the leader of a tiered partition back to an old release
-// without tiered storage. That leader reports its first local offset as the log start offset. The
-// remote records must survive:
-//   - A follower that runs the current version must not adopt that start offset.
-//   - A follower that runs the old release must correct its start offset when it is upgraded again.
-func TestRollbackCostsNoRemoteRecords(t *testing.T) {
-	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
-		current := kit.Binary(t)
-		s := startCluster(t, old, false)
-		s.stop()
-		tiering := tieringSettings(t.TempDir())
-		for _, n := range s.nodes {
-			n.Set(tiering...)
-		}
-		// This follower keeps its local segments, so its local log starts before the leader's.
-		s.nodes[1].Set("log.local.retention.bytes=-2")
-		s.start(current)
-		s.tool("topics", "--create --topic events --replica-assignment 1:2:3 --config remote.storage.enable=true")
-		producer := s.connect(kgo.DefaultProduceTopic("events"))
-		kit.Produce(t, producer, kgo.StringRecord("remote"))
-		s.awaitNothingLocal("events")
-		kit.Until(t, "the followers know of the copy", func() bool {
-			return hasFile(s.nodes[1], "events-0/gregor-remote-part", "true") && hasFile(s.nodes[2], "events-0/gregor-remote-part", "true")
-		})
-
-		s.replace(s.nodes[0], old.binary)
-		s.replace(s.nodes[1], old.binary)
-		s.elect("events", 1, 2, 3)
-		s.awaitStart("events", "1")
-		// When the followers fetch this record, they also receive the leader's wrong log start
-		// offset.
-		kit.Produce(t, producer, kgo.StringRecord("local"))
-		s.replace(s.nodes[1], current)
-		s.replace(s.nodes[0], current)
-
-		for _, replicas := range [][]int32{{2, 3, 1}, {3, 1, 2}, {1, 2, 3}} {
-			s.elect("events", replicas...)
-			s.awaitStart("events", "0")
-		}
-		if got := s.tool("console-consumer", "--topic events --partition 0 --offset 0 --max-messages 2"); got != "remote\nlocal\n" {
-			t.Errorf("the topic has %q, want the remote record and the local one", got)
-		}
-	})
-}
-
-// TestReplicaOfAReleaseLearnsOfTheRemoteRecords rolls two brokers back to a release without tiered
-// storage, and moves the only replica of a tiered partition from one to the other. After an
-// upgrade, the new replica must find the records in the remote store.
-func TestReplicaOfAReleaseLearnsOfTheRemoteRecords(t *testing.T) {
-	kit.SoakOnly(t)
-	fromSomeReleases(t, withoutTiering, func(t *testing.T, old release) {
-		current := kit.Binary(t)
-		s := startCluster(t, old, false)
-		s.stop()
-		tiering := tieringSettings(t.TempDir())
-		for _, n := range s.nodes {
-			n.Set(tiering...)
-		}
-		s.start(current)
-		s.tool("topics", "--create --topic events --replica-assignment 1 --config remote.storage.enable=true")
-		producer := s.connect(kgo.DefaultProduceTopic("events"))
-		kit.Produce(t, producer, kgo.StringRecord("remote"))
-		s.awaitNothingLocal("events")
-
-		s.replace(s.nodes[0], old.binary)
-		s.replace(s.nodes[1], old.binary)
-		kit.Produce(t, producer, kgo.StringRecord("local"))
-		s.elect("events", 2)
-		s.awaitStart("events", "1")
-		s.replace(s.nodes[1], current)
-		s.awaitStart("events", "0")
-		if got := s.tool("console-consumer", "--topic events --partition 0 --offset 0 --max-messages 2"); got != "remote\nlocal\n" {
-			t.Errorf("the topic has %q, want the remote record and the local one", got)
-		}
 	})
 }
 
@@ -175,13 +92,13 @@ func tieringSettings(bucket string) []string {
 		"remote.log.manager.task.interval.ms=100", "rlmm.config.remote.log.metadata.topic.num.partitions=1"}
 }
 
-// awaitStart waits until partition 0 of the topic has the given log start offset.
-func (s *site) awaitStart(topic, offset string) {
+// awaitEnd waits until partition 0 of the topic has the wanted end offset.
+func (s *site) awaitEnd(topic string, want int64) {
 	s.t.Helper()
 	kit.Eventually(s.t, func() error {
-		got := kit.Tool(kit.Context(s.t), s.t, "", "get-offsets", s.command("--time earliest --topic "+topic)...)
-		if got.Stdout != topic+":0:"+offset+"\n" {
-			return fmt.Errorf("got %q, want the start %s", got.Stdout+got.Stderr, offset)
+		got := kit.Tool(kit.Context(s.t), s.t, "", "get-offsets", s.command("--topic "+topic)...)
+		if got.Stdout != fmt.Sprintf("%s:0:%d\n", topic, want) {
+			return fmt.Errorf("got %q, want the offset %d", got.Stdout+got.Stderr, want)
 		}
 		return nil
 	})

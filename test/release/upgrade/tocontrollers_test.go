@@ -57,7 +57,11 @@ func toControllers(t *testing.T, old release) {
 	}
 
 	migrate("--rollback", files)
-	d.onAll(func(n *kit.Server) error { return n.RestartAs(t, old.binary) })
+	back := kit.Binary(t)
+	if isLatest(old) {
+		back = old.binary
+	}
+	d.onAll(func(n *kit.Server) error { return n.RestartAs(t, back) })
 	d.awaitReplicas()
 	d.verify("on ZooKeeper again")
 }

@@ -16,11 +16,20 @@ import (
 	"github.com/go-zookeeper/zk"
 )
 
-// TestZooKeeper upgrades and downgrades the ZooKeeper server, both after a clean stop and after a
-// kill. A client session with a watch stays open throughout.
-func TestZooKeeper(t *testing.T) { fromReleases(t, zooKeeperServer) }
+// TestZooKeeper upgrades the ZooKeeper server, both after a clean stop and after a kill, and then
+// rolls it back to the latest release. A client session with a watch stays open throughout.
+func TestZooKeeper(t *testing.T) {
+	fromReleases(t, func(t *testing.T, old release) {
+		for name, isKilled := range map[string]bool{"stopped": false, "killed": true} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				zooKeeperServer(t, old, isKilled)
+			})
+		}
+	})
+}
 
-func zooKeeperServer(t *testing.T, old release) {
+func zooKeeperServer(t *testing.T, old release, isKilled bool) {
 	s := zookeeper.Start(t, zookeeper.Options{Binary: old.binary, Extra: []string{"snapCount=20"}})
 	c, _, err := zk.Connect([]string{s.Addr}, 40*time.Second, zk.WithLogger(log.New(io.Discard, "", 0)))
 	kit.Must(t, err)
@@ -28,7 +37,11 @@ func zooKeeperServer(t *testing.T, old release) {
 	kit.Must(t, c.AddAuth("digest", []byte("alice:secret")))
 	session := c.SessionID()
 
-	for i, binary := range []string{kit.Binary(t), old.binary, kit.Binary(t), old.binary} {
+	binaries := []string{kit.Binary(t)}
+	if isLatest(old) {
+		binaries = append(binaries, old.binary)
+	}
+	for i, binary := range binaries {
 		root := fmt.Sprint("/round-", i)
 		fillTree(t, c, root)
 		kit.Eventually(t, func() error {
@@ -41,7 +54,7 @@ func zooKeeperServer(t *testing.T, old release) {
 		kit.Must(t, err)
 		_, _, watch, err := c.GetW(root)
 		kit.Must(t, err)
-		if i < 2 {
+		if isKilled {
 			s.Kill()
 		} else {
 			s.Stop(t)
