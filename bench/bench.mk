@@ -22,7 +22,7 @@ bench-small: build build/bench ## checks the answers of the large cases at a sma
 
 # Three brokers with 30 ms between them and syncs of 10 ms, beside a warm Apache Kafka. They fail if gregor misses a goal. CASES and
 # SERVERS choose, and `build/bench distant -list` names the cases. BENCHFLAGS='-round-trip 10ms -sync 5ms -partitions 200' sets other
-# conditions, and BENCHFLAGS='-release 0.3.0' or '-gregor NAME=FILE' adds a column. Needs Linux, root, iproute2 and vde-wirefilter.
+# conditions, and BENCHFLAGS='-release 0.4.0' or '-gregor NAME=FILE' adds a column. Needs Linux, root, iproute2 and vde-wirefilter.
 DISTANT = -gregor build/gregor -cases '$(CASES)' -servers '$(SERVERS)' -seconds $(SECONDS) -settle 15
 bench-distant: build build/bench ## measures distant brokers and slow disks beside Apache Kafka
 	build/bench distant $(DISTANT) $(BENCHFLAGS)
