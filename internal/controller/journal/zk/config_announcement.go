@@ -12,6 +12,52 @@ import (
 	gozk "github.com/go-zookeeper/zk"
 )
 
+// waitingChanges contains the state that is needed to apply a list of pending change notifications
+// from /config/changes.
+type waitingChanges struct {
+	// zxids contains the zxid at which each change notification was created. gregor's kafka-configs
+	// writes a config znode and its notification in one transaction. So if a config znode was last
+	// modified at one of these zxids, the tool wrote it, and not a controller.
+	zxids map[int64]bool
+	// inherited is true for the first notifications that a newly elected controller applies. At
+	// that point it has not yet written any znode below /config.
+	inherited  bool
+	distrusted subtrees
+
+	// baselinesZxid is the zxid at which the znode /gregor/baselines was created. Only controllers
+	// of 0.4.0 or later have been active since then.
+	baselinesZxid int64
+}
+
+func (m *Mirror) listChanges(f *fence, open []requestZnode) (w waitingChanges, err error) {
+	w = waitingChanges{zxids: map[int64]bool{}, inherited: m.changesUnder != f}
+	for _, r := range open {
+		w.zxids[r.created] = true
+	}
+	if w.baselinesZxid, err = f.s.createdZxid(m.ctx, baselinesPath); err != nil {
+		return w, err
+	}
+	w.distrusted, err = f.s.readDistrusted(m.ctx)
+	return w, err
+}
+
+// overwritten reports whether a pending change by kafka-configs --zookeeper may be outdated.
+// ZooKeeper may hold notifications from the time of Apache Kafka, or of a release before 0.4.0,
+// whose controllers have left them there. If one of them wrote the config znode after the
+// notification was created, the znode's values are newer and must win.
+//
+// For writes by later controllers, see withoutOvertaken.
+func (w waitingChanges) overwritten(entity znode, change configChange, announcement requestZnode) bool {
+	if !w.inherited || w.baselinesZxid < announcement.created {
+		return false
+	}
+	values, _ := zkdata.ParseConfig(entity.data) // malformed JSON counts as no settings
+	if prints := fingerprintsOf(values); prints.after(change).equal(prints) {
+		return false
+	}
+	return entity.stat == nil || entity.stat.Mzxid > announcement.created && !w.zxids[entity.stat.Mzxid]
+}
+
 // announcedChange is the change of settings that a notification znode below /config/changes
 // requests.
 type announcedChange struct {
@@ -27,7 +73,7 @@ var errSkipped = errors.New("its znode below " + changesPath +
 
 // readChange determines which settings the change notification r sets or deletes. It returns nil if
 // there is nothing to apply.
-func (m *Mirror) readChange(r requestZnode, distrusted subtrees) (*announcedChange, error) {
+func (m *Mirror) readChange(r requestZnode, waiting waitingChanges) (*announcedChange, error) {
 	if !r.isReadable() {
 		return nil, gozk.ErrNoAuth
 	}
@@ -60,7 +106,7 @@ func (m *Mirror) readChange(r requestZnode, distrusted subtrees) (*announcedChan
 		}
 	}
 	p := change.path()
-	if distrusted.contains(p) {
+	if waiting.distrusted.contains(p) {
 		return m.withoutZnode(change), nil
 	}
 	entity, err := s.find(m.ctx, p)
@@ -78,7 +124,7 @@ func (m *Mirror) readChange(r requestZnode, distrusted subtrees) (*announcedChan
 	case err != nil:
 		return nil, err
 	case change.hasValues():
-		return m.withOwnValues(change, entity, r)
+		return m.withOwnValues(change, entity, r, waiting)
 	// A missing znode counts as a deletion only for a user, because Apache Kafka's kafka-configs
 	// deletes no other config znodes.
 	case entity.stat == nil && path.Dir(p) != usersPath:
@@ -88,8 +134,15 @@ func (m *Mirror) readChange(r requestZnode, distrusted subtrees) (*announcedChan
 }
 
 // withOwnValues handles a change notification that contains the new values, as those of gregor's
-// kafka-configs do. It returns the change to apply.
-func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode) (*announcedChange, error) {
+// kafka-configs do. It returns the change to apply, or nil if a later write to the config znode has
+// superseded the change.
+func (m *Mirror) withOwnValues(change configChange, entity znode, r requestZnode, waiting waitingChanges) (*announcedChange, error) {
+	if waiting.overwritten(entity, change, r) {
+		m.log.Warn(
+			"a change of kafka-configs --zookeeper is dropped, because its znode was written again since; repeat it if it is still needed",
+			"entity", change.Entity)
+		return nil, nil
+	}
 	announced := &announcedChange{configChange: change}
 	if !isEntity(change.path()) {
 		return announced, nil

@@ -150,7 +150,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 	if err != nil {
 		return err
 	}
-	distrusted, err := f.s.readDistrusted(m.ctx)
+	waiting, err := m.listChanges(f, open)
 	if err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 			return fmt.Errorf("znode %s: %w", f.s.c.path(changesPath), err)
 		}
 		if err == nil {
-			err = m.applyChange(r, &distrusted)
+			err = m.applyChange(r, &waiting)
 		}
 		if err == nil {
 			err = m.emptyRequest(r, emptyChange)
@@ -198,7 +198,7 @@ func (m *Mirror) applyChanges(f *fence) error {
 		return errChangesWaiting
 	}
 	m.e.c.noteResult(changesPath, stuck)
-	m.changes = watch
+	m.changes, m.changesUnder = watch, f
 	m.noteChangesApplied()
 	return nil
 }
@@ -238,16 +238,16 @@ func (m *Mirror) logRefusal(change configChange, reason error) {
 	m.log.Error("a change of kafka-configs --zookeeper is not applied", "entity", change.Entity, "error", reason)
 }
 
-func (m *Mirror) applyChange(r requestZnode, distrusted *subtrees) (err error) {
+func (m *Mirror) applyChange(r requestZnode, waiting *waitingChanges) (err error) {
 	m.ordering.Lock()
 	defer m.ordering.Unlock()
 	if m.rereadMarkers {
-		if *distrusted, err = r.under.s.readDistrusted(m.ctx); err != nil {
+		if waiting.distrusted, err = r.under.s.readDistrusted(m.ctx); err != nil {
 			return err
 		}
 		m.rereadMarkers = false
 	}
-	change, err := m.readChange(r, *distrusted)
+	change, err := m.readChange(r, *waiting)
 	if change == nil {
 		return err
 	}

@@ -116,6 +116,15 @@ func TestNewControllerAppliesPendingChanges(t *testing.T) {
 		"a credential is added and deleted at once": {func(c changes) {
 			c.byOurTool(map[string]string{sha256Name: second}, sha256Name)
 		}, nil},
+		"our tool, then a request": {func(c changes) {
+			c.byOurTool(map[string]string{sha256Name: second})
+			c.inLog(1, "third")
+		}, map[string]string{sha256Name: third}},
+		"our tool, then a request that deletes the user": {func(c changes) {
+			c.byOurTool(map[string]string{sha256Name: second})
+			c.apply(&metadata.RemoveUserScramCredentialRecord{Name: "ann", Mechanism: 1})
+			c.settle()
+		}, nil},
 		"Apache's tool, then a change of the copy without an announcement": {func(c changes) {
 			c.byApachesTool(map[string]string{sha256Name: second})
 			_, err := c.plain.Set(c.path(annsPath), zkdata.ConfigJSON(map[string]string{sha256Name: third}), -1)

@@ -231,7 +231,7 @@ func TestRunningPassSeesTheMarkerOfARequest(t *testing.T) {
 	tool(c, sha256Name, "second")
 	open, err := c.mirror.readRequests(c.engine.leading(), []string{changePrefix + "0000000000"})
 	c.succeeds(err)
-	c.succeeds(c.mirror.applyChange(open[0], &subtrees{}))
+	c.succeeds(c.mirror.applyChange(open[0], &waitingChanges{}))
 	if c.image.ScramCredential(2, "ann") != nil {
 		t.Error("the credential is back")
 	}

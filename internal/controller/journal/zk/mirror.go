@@ -97,6 +97,8 @@ type Mirror struct {
 	// changes is the watch on /config/changes, or nil if the change notifications there must be
 	// listed again.
 	changes <-chan gozk.Event
+	// changesUnder is the controller term in which the watch on /config/changes was set.
+	changesUnder *fence
 	// listed contains the paths of the notifications that were in /config/changes when its watch
 	// was set.
 	listed []string
