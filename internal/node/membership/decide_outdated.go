@@ -14,8 +14,16 @@ import (
 // the metadata, and are asked before this node touches a partition.
 
 // outdatedNode returns a finding if a node has turned out to run a release before 0.4.0.
+//
+// An outdated controller counts only if no other controller answers. Otherwise one voter that was
+// started with its old program by mistake would keep every other node from restarting. Such a voter
+// does no harm, because the other voters send it nothing.
 func outdatedNode(s *situation) *Finding {
-	for _, p := range s.peersToAsk() {
+	peers := slices.Concat(s.formerVoters(), s.unknownBrokers())
+	if controllers := s.controllers(); s.allTried(controllers) && !s.heardAny(controllers) {
+		peers = append(peers, controllers...)
+	}
+	for _, p := range peers {
 		if err := s.Answers[p.Addr].Err; errors.Is(err, peer.ErrOutdated) {
 			return because("%v", err)
 		}
@@ -28,14 +36,18 @@ func outdatedNode(s *situation) *Finding {
 // of them, because one silent controller would then slow down every restart.
 func noControllerAsked(s *situation) *Finding {
 	controllers := s.controllers()
-	hasAnswered := func(p Peer) bool {
-		_, ok := s.heard(p.Addr)
-		return ok
-	}
-	if s.Joined != "" || s.allTried(controllers) || slices.ContainsFunc(controllers, hasAnswered) {
+	if s.Joined != "" || s.allTried(controllers) || s.heardAny(controllers) {
 		return nil
 	}
 	return because("waiting for the first answer of a controller; asked %s", s.statusOf(controllers))
+}
+
+// heardAny reports whether one of the peers has answered a Hello.
+func (s *situation) heardAny(peers []Peer) bool {
+	return slices.ContainsFunc(peers, func(p Peer) bool {
+		_, ok := s.heard(p.Addr)
+		return ok
+	})
 }
 
 // unknownBrokers returns the other unfenced brokers whose registration is not one of gregor 0.4.0

@@ -43,6 +43,10 @@ func TestOutdatedNodesAreRefused(t *testing.T) {
 			kit.Must(t, n.Stop())
 			mistake := kit.StartProcess(t, exec.Command(old.binary, "server-start", filepath.Join(n.Dir+".config", "server.properties")))
 			kit.AwaitText(t, func() string { return s.nodes[0].Log() + s.nodes[1].Log() }, refusal)
+			kit.Must(t, s.nodes[0].Stop())
+			if err := s.nodes[0].RestartAs(t, current); err != nil {
+				t.Fatalf("one old node keeps an upgraded one from starting: %v", err)
+			}
 			mistake.Kill()
 			if out := mistake.Out.String(); strings.Contains(out, " started ") {
 				t.Errorf("the old node has started in the upgraded cluster:\n%s", out)
