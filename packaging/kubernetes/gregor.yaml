@@ -111,7 +111,7 @@ metadata:
     app.kubernetes.io/instance: gregor
     app.kubernetes.io/name: gregor
   annotations:
-    gregor/pod-checksum: bf21cd3abdca62cd38cd74268ead60e69836dcaad39be480d31dc94030318b18
+    gregor/pod-checksum: 43a00b0db4fec5147eff4c0d7fec9ec32fea237ffbb8b7ad38609b1682ae9f58
 spec:
   serviceName: gregor-nodes
   replicas: 3
@@ -183,6 +183,7 @@ spec:
                 KAFKA_ADVERTISED_LISTENERS=$KAFKA_ADVERTISED_LISTENERS,CONTROLLER://$POD_HOST:9093
               fi
               export CLUSTER_ID=${CLUSTER_ID:-auto}
+              gregor pod --help >/dev/null 2>&1 || { echo "This chart needs an image of 0.4.0 or later; change image.tag." >&2; exit 1; }
               # Kubernetes would give a hung shutdown the rest of the long grace period. timeout passes SIGTERM on, and later kills the node.
               exec timeout --foreground --preserve-status --kill-after 120 0 gregor container
           env:

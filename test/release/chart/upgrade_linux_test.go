@@ -90,7 +90,7 @@ func badUpgradeIsRolledBack(r release) {
 	r.Await("inside gregor-0 curl -fsS localhost:8081/schemas/types", "AVRO")
 }
 
-// A cluster of one pod from the released chart grows to two and three, and is upgraded at each size.
+// One pod from the released chart grows to two and three, and is upgraded at each size.
 func releasedChartGrows(r release) {
 	r.apply("helm install gregor " + releasedChart(r.t, latestRelease) + " --set replicas=1,controllers=1")
 	r.Sh(topics + " --create --topic t")

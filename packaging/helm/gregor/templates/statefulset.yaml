@@ -1,5 +1,5 @@
 {{- if not .Values.valuesVersion }}
-{{- fail "--reuse-values has brought the defaults of a chart before 0.4.0; use --reset-then-reuse-values instead" }}
+{{- fail "--reuse-values has brought the defaults of a chart before 0.4.0; upgrade the pods to 0.4.0 first if they are older, and then use --reset-then-reuse-values instead" }}
 {{- end }}
 {{- if lt (int .Values.replicas) (int .Values.controllers) }}
 {{- fail "replicas is less than controllers; for a single node set both to 1" }}
