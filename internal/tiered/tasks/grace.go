@@ -39,7 +39,7 @@ import (
 // segments. When tiering is disabled, Apache Kafka deletes the segments without prior notice. Its
 // deletion records can reach __remote_log_metadata late.
 type LateDeletions struct {
-	KafkaReplica   bool // a replica runs Kafka or a release that does not announce deletions
+	KafkaReplica   bool // a replica runs Apache Kafka, which does not announce deletions
 	MayHaveBeenOff bool // the topic sets remote.log.delete.on.disable, to any value
 }
 

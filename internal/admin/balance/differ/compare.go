@@ -75,7 +75,7 @@ func (t Topic) harm(expiryKey string, from, to Broker) *plan.Harm {
 	if config.IsProtected(t) && !to.Protects {
 		return &plan.Harm{
 			Has:    "Apache Kafka, which ignores " + config.DeletionProtectionKey,
-			Remedy: "Upgrade it, or remove that setting from the topic.",
+			Remedy: "Replace it with gregor, or remove that setting from the topic.",
 		}
 	}
 	before := config.InheritedCleanup(from.Cleanup).With(t)

@@ -149,8 +149,8 @@ func (e *eventLoop) handleAt(m *pb.Message, at Offsets) error {
 	return e.handle(m)
 }
 
-// handleUnnumbered is like handleAt, but for a message without indexes and entries. Such a message
-// stands for a request or response of an Apache Kafka voter.
+// handleUnnumbered is like handleAt, but for a message whose indexes need no translation. Such a
+// message stands for a request or response of an Apache Kafka voter.
 func (e *eventLoop) handleUnnumbered(m *pb.Message) error {
 	if ok, err := e.admits(m, Offsets{Commit: -1}); !ok || err != nil {
 		return err
