@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
 )
 
 // archive is a test cluster with a topic whose records exist only in the remote store. The cluster
@@ -22,22 +23,50 @@ type archive struct {
 	*site
 	bucket  string
 	records []*kgo.Record
+	// registry is the URL of the schema registry, which only a single node has.
+	registry string
 }
+
+var archiveSchema = sr.Schema{Schema: `"long"`}
 
 const (
 	archiveTopic = "archive"
 	archiveGroup = "archivists"
 )
 
-func startArchive(t *testing.T, start func(extra ...string) *site) *archive {
-	a := &archive{bucket: t.TempDir()}
-	a.site = start(tieringSettings(a.bucket)...)
+// startArchiveNode starts a single node, which also has a schema.
+func startArchiveNode(t *testing.T, old release) *archive {
+	a := &archive{bucket: t.TempDir(), registry: fmt.Sprint("http://127.0.0.1:", kit.FreePort(t))}
+	a.startNode(t, old)
+	kit.Eventually(t, func() error {
+		_, err := kit.MustGet(sr.NewClient(sr.URLs(a.registry))).CreateSchema(kit.Context(t), archiveTopic, archiveSchema)
+		return err
+	})
+	a.fill()
+	return a
+}
+
+func (a *archive) startNode(t *testing.T, r release) {
+	a.site = startNode(t, r, append(tieringSettings(a.bucket), "schema.registry.listener="+a.registry)...)
+}
+
+func (a *archive) checkSchema() {
+	a.t.Helper()
+	kit.Eventually(a.t, func() error {
+		got, err := kit.MustGet(sr.NewClient(sr.URLs(a.registry))).SchemaByVersion(kit.Context(a.t), archiveTopic, 1)
+		if err != nil || got.ID != 1 || got.Schema.Schema != archiveSchema.Schema {
+			return fmt.Errorf("got the schema %+v and the error %v, want %s with the id 1", got, err, archiveSchema.Schema)
+		}
+		return nil
+	})
+}
+
+func (a *archive) fill() {
 	a.tool("topics", fmt.Sprintf("--create --topic %s --replication-factor %d --config remote.storage.enable=true",
 		archiveTopic, len(a.nodes)))
 	a.extend("the release")
 	a.awaitFirstSegmentDeleted()
 	a.saveBackup()
-	return a
 }
 
 // awaitFirstSegmentDeleted waits until the followers have deleted their first local segment too. A
@@ -82,7 +111,8 @@ func (a *archive) saveBackup() {
 		saved := 0
 		for _, path := range paths {
 			content, _ := os.ReadFile(path)
-			if f, err := backup.Decode(content); err == nil && f.At.After(committed) {
+			f, err := backup.Decode(content)
+			if err == nil && f.At.After(committed) && (a.registry == "" || f.Schemas != nil && f.Schemas.End > 0) {
 				saved++
 			}
 		}
@@ -93,11 +123,11 @@ func (a *archive) saveBackup() {
 	})
 }
 
-// restoreWith kills the node and starts an empty one. It then restores the topic and the group's
-// offsets from the bucket. Both the new node and the restore tool run the given binary.
+// restoreWith kills the node and starts an empty one. It then restores the topic, the schema and
+// the group's offsets from the bucket. Both the new node and the restore tool run the given binary.
 func (a *archive) restoreWith(binary, family string, options ...string) {
 	a.nodes[0].Kill()
-	a.site = startNode(a.t, release{binary: binary}, tieringSettings(a.bucket)...)
+	a.startNode(a.t, release{binary: binary})
 	kit.Must(a.t, run("", binary, append([]string{family, "restore"}, append(a.command("--execute"), options...)...)...))
 	offsets, err := kadm.NewClient(a.connect()).FetchOffsets(kit.Context(a.t), archiveGroup)
 	kit.Must(a.t, err)
@@ -105,6 +135,7 @@ func (a *archive) restoreWith(binary, family string, options ...string) {
 		a.t.Errorf("the restored group has the offset %d, want %d", got, len(a.records))
 	}
 	a.extend("after a restore")
+	a.checkSchema()
 }
 
 // TestBucketOfAReleaseIsRestored restores from a bucket that a release has written, with both
@@ -115,7 +146,7 @@ func TestBucketOfAReleaseIsRestored(t *testing.T) {
 		for _, family := range []string{"tiered", "backup"} {
 			t.Run(family, func(t *testing.T) {
 				t.Parallel()
-				a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
+				a := startArchiveNode(t, old)
 				var options []string
 				if family == "backup" {
 					options = []string{"--from", kit.FileURL(a.bucket)}
@@ -138,13 +169,14 @@ func TestBucketIsKeptByOneNode(t *testing.T) {
 		for name, end := range endings {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				a := startArchive(t, func(extra ...string) *site { return startNode(t, old, extra...) })
+				a := startArchiveNode(t, old)
 				end(a.site)
 				a.start(kit.Binary(t))
 				if isOutdated(old) {
 					a.claimAsAdvised()
 				}
 				a.extend("after the upgrade")
+				a.checkSchema()
 				kit.MustTool(t, "tiered", append([]string{"check"}, a.command("--verify")...)...)
 				if isLatest(old) {
 					end(a.site)
@@ -176,7 +208,9 @@ func TestBucketIsKeptInARollingUpgrade(t *testing.T) {
 			if onZooKeeper {
 				kit.SoakOnly(t)
 			}
-			a := startArchive(t, func(extra ...string) *site { return startCluster(t, old, onZooKeeper, extra...) })
+			a := &archive{bucket: t.TempDir()}
+			a.site = startCluster(t, old, onZooKeeper, tieringSettings(a.bucket)...)
+			a.fill()
 			for _, binary := range []string{kit.Binary(t), old.binary} {
 				for i, replicas := range [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}} {
 					a.replace(a.nodes[i], binary)
