@@ -39,8 +39,8 @@ WAITING := ./internal/controller/journal/... ./internal/node ./internal/storage/
 NO_RACE = $(addprefix ./internal/,auth/keystore admin/balance/plan registry/protobuf registry/jsonschema registry/subjects)
 # This would take ten times as long too. test/features/registry runs its code in whole brokers, with the detector.
 NO_RACE += ./internal/registry/rest
-CONCURRENT = $(shell grep -rlE --include='*.go' '^\s*go [a-zA-Z]|\.Go\b|"sync(/atomic)?"|\bchan\b|^\s*"gregor"$$' ./internal ./cmd ./test/kit)
-RACE_REST = . ./test/features/registry $(filter-out $(RACE_CORE) $(NO_RACE),$(sort $(patsubst %/,%,$(dir $(CONCURRENT)))))
+CONCURRENT = $(shell grep -rlE --include='*.go' '^\s*go [a-zA-Z]|\.Go\b|InParallel|AfterFunc|"sync(/atomic)?"|\bchan\b|^\s*"gregor"$$' ./internal ./cmd ./test/kit)
+RACE_REST = . ./test/features/registry ./test/e2e/signals $(filter-out $(RACE_CORE) $(NO_RACE),$(sort $(patsubst %/,%,$(dir $(CONCURRENT)))))
 
 # Tests often wait, so four packages and eight tests of each run at once, also on two cores. The program in front shows each package
 # as it ends, and fails if no test has run. Go reuses only the results of `make test`.
@@ -51,6 +51,9 @@ RACETEST = CGO_ENABLED=1 GORACE="atexit_sleep_ms=0 $$GORACE" $(GOTEST) -race
 # $(call any,A B) is a pattern for the tests A and B.
 space := $(subst ,, )
 any = '^($(subst $(space),|,$(strip $(1))))$$'
+
+# $(call both,A,B) runs the command B also if A fails, so that one run shows all failures. It fails if either does.
+both = ( $(1); failed=$$?; $(2) && exit $$failed )
 
 # GNU make 3.81, which macOS has, refuses this option.
 OUTPUT_SYNC = $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
@@ -140,14 +143,13 @@ manifests: ## writes the Kubernetes manifests from the chart
 packages archive: ARCHS = $(shell $(GO) env GOARCH)
 packages archive: DESKTOPS =
 packages archive: export PGO = off
+PACKAGETEST = GREGOR_PACKAGES=1 $(GOTEST) -parallel 6
 packages: dist ## installs, runs, upgrades and removes each package
-	$(GO) -C packaging test ./...
-	GREGOR_PACKAGES=1 $(GOTEST) ./test/release/packages ./test/release/image ./test/release/chart -parallel 6 $(TESTFLAGS)
+	@$(call both,$(GO) -C packaging test ./...,$(PACKAGETEST) ./test/release/packages ./test/release/image ./test/release/chart $(TESTFLAGS))
 
 archive: export IMAGES =
 archive: dist ## the same for the archive alone, and renders the chart
-	GREGOR_PACKAGES=1 $(GOTEST) ./test/release/packages -run TestArchive $(TESTFLAGS)
-	GREGOR_PACKAGES=1 $(GOTEST) ./test/release/chart -skip TestInKubernetes $(TESTFLAGS)
+	@$(call both,$(PACKAGETEST) ./test/release/packages -run TestArchive,$(PACKAGETEST) ./test/release/chart -skip TestInKubernetes)
 
 # The archive for arm64 under qemu, that for Windows under Wine, and what those for macOS contain. Needs Linux 6.7 on
 # amd64, root, mmdebstrap, iproute2, unzip and qemu-user-static. The first run installs Wine below ~/.cache/gregor.
@@ -197,7 +199,7 @@ race-compile: ## only compiles those tests
 	CGO_ENABLED=1 $(GO) list -race -test -export $(RACE_CORE) >/dev/null
 
 race-slow: build ## runs all other tests in which the race detector can find something
-	@$(RACETEST) $(RACE_REST) $(TESTFLAGS)
+	@$(call both,$(RACETEST) $(RACE_REST) $(TESTFLAGS),$(RACETEST) ./test/e2e -run 'TestEmbedded|TestNextCommand')
 
 # Upgrades from the released versions, which are built from git, and rollbacks and restores.
 upgrade: build ## opens the data of each release, and rolls from the latest one and back
@@ -221,11 +223,11 @@ interop-clients: build ## its tools, clients and nodes together with gregor
 
 # Tests that compare Apache Kafka only with its own recorded answers run with GREGOR_SOAK=1, and so do most of those on Apache's
 # ZooKeeper.
+ANSWERS = ./test/protocol/groups ./test/protocol/datapath $(if $(GREGOR_SOAK),./test/protocol/admin)
+ON_APACHES_ZOOKEEPER = 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))'
 interop-answers: build ## its answers to requests
-	@$(INTEROP) ./test/protocol/groups -run 'TestSameAnswersAsKafka|TestRecordings' -parallel 8 $(TESTFLAGS)
-	@$(INTEROP) ./test/protocol/datapath -run 'TestRecordings|TestRandom' $(TESTFLAGS)
-	@$(if $(GREGOR_SOAK),$(INTEROP) ./test/protocol/admin -run Recordings $(TESTFLAGS))
-	@GREGOR_ZOOKEEPER=apache $(GOTEST) -parallel 2 ./test/e2e -run 'TestTutorial$$|TestZooKeeper$(if $(GREGOR_SOAK),,(ControllerKilled|AllRestart|SessionExpires))' $(TESTFLAGS)
+	@$(call both,$(INTEROP) -p 1 -parallel 8 $(ANSWERS) -run 'TestSameAnswersAsKafka|Recordings|TestRandom' $(TESTFLAGS), \
+		GREGOR_ZOOKEEPER=apache $(GOTEST) -parallel 2 ./test/e2e -run $(ON_APACHES_ZOOKEEPER) $(TESTFLAGS))
 
 interop-gate: build ## runs the part of interop-clients that is in the gate
 	@$(INTEROP) ./test/interop -run $(call any,$(GATE_INTEROP)) $(TESTFLAGS)
@@ -237,8 +239,8 @@ backup-drill: build ## destroys a cluster with running applications, and restore
 	@GREGOR_SOAK=1 GREGOR_S3=1 $(INTEROP) ./test/interop -run TestBackupDrill $(TESTFLAGS)
 
 web: build ## tests the console in Chromium, and the metrics in Prometheus
-	@GREGOR_BROWSER=1 $(GOTEST) -parallel 2 ./test/features/console $(TESTFLAGS)
-	@GREGOR_PROMETHEUS=1 $(GOTEST) ./test/features/monitoring -run Prometheus $(TESTFLAGS)
+	@$(call both,GREGOR_BROWSER=1 $(GOTEST) -parallel 2 ./test/features/console $(TESTFLAGS), \
+		GREGOR_PROMETHEUS=1 $(GOTEST) ./test/features/monitoring -run Prometheus $(TESTFLAGS))
 
 fuzz: ## fuzzes each target for the time FUZZTIME
 	@test/fuzz $(FUZZTIME)
@@ -370,15 +372,16 @@ lint: fmt shell source types vet staticcheck errcheck ## runs all checks of this
 fmt: ## checks the formatting
 	@out=$$(gofmt -l .); if [ -n "$$out" ]; then echo "gofmt -w these files:"; echo "$$out"; exit 1; fi
 
+# packaging and examples/go are modules of their own.
+in_each_module = failed=0; for module in . packaging examples/go; do (cd $$module && $(1)) || failed=1; done; exit $$failed
+
 vet: ## runs go vet
-	$(GO) vet ./...
-	$(GO) -C packaging vet ./...
-	$(GO) -C examples/go vet ./...
+	$(call in_each_module,$(GO) vet ./...)
 
 # For other systems vet needs only the types, so nothing is optimized.
+FOREIGN_VET = $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
 vet-slow: ## runs go vet for macOS and Windows
-	GOOS=darwin $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
-	GOOS=windows $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
+	$(call both,GOOS=darwin $(FOREIGN_VET),GOOS=windows $(FOREIGN_VET))
 
 types: ## checks the types for macOS and Windows
 	@$(GOTEST) ./test/source/types
@@ -392,11 +395,8 @@ $(LINTERS)/errcheck:
 	GOBIN='$(CURDIR)/$(LINTERS)' $(GO) install $(STATICCHECK)
 	GOBIN='$(CURDIR)/$(LINTERS)' $(GO) install $(ERRCHECK)
 
-# packaging and examples/go are modules of their own.
 staticcheck: linters ## runs staticcheck
-	$(LINTERS)/staticcheck ./...
-	cd packaging && ../$(LINTERS)/staticcheck ./...
-	cd examples/go && ../../$(LINTERS)/staticcheck ./...
+	$(call in_each_module,'$(CURDIR)/$(LINTERS)/staticcheck' ./...)
 
 # In these folders an ignored error can lose data. Code that ignores an error on purpose assigns it to _.
 errcheck: linters ## looks for ignored errors in the code that stores data

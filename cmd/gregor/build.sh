@@ -16,7 +16,12 @@ export CGO_ENABLED=0
 # Decision 22 has the reasons for these flags.
 flags='-trimpath -buildvcs=false -gcflags=all=-dwarf=false'
 tools='env GOGC=off GOMEMLIMIT=768MiB'
-# A compiler must not slow down the tests that run beside it, or they meet real timeouts.
-[ "${1:-}" != flags ] || exec echo "$flags '-toolexec=nice $tools'"
+if [ "${1:-}" = flags ]; then
+	# A compiler must not slow down the tests that run beside it, or they meet real timeouts. On Windows, nice and env would
+	# rewrite its arguments.
+	[ "${OS:-}" = Windows_NT ] || flags="$flags '-toolexec=nice $tools'"
+	exec echo "$flags"
+fi
+[ "${OS:-}" != Windows_NT ] || tools=
 # shellcheck disable=SC2086 # a list of words
 exec "${GO:-go}" build $flags -toolexec="$tools" -ldflags="-s -w ${GO_LDFLAGS:-}" "$@" ./cmd/gregor

@@ -24,7 +24,7 @@ var healthyFor = flag.Duration("healthy-for", 0, "how long TestAHealthyClusterRa
 // the counts, and also a topic that ends with markers and aborted records and then stays quiet.
 func TestAHealthyClusterRaisesNoAlarm(t *testing.T) {
 	if *healthyFor == 0 {
-		t.Skip("needs Java and Prometheus: pass -healthy-for 20m, as the soak's job healthy-cluster does")
+		t.Skip("needs Java and Prometheus: run make healthy-cluster")
 	}
 	c := kit.StartCluster(t, kit.ClusterOptions{Extra: []string{
 		anyPort, "min.insync.replicas=2", "transaction.state.log.num.partitions=6",
