@@ -195,9 +195,6 @@ e2e-memory: build ## those of a broker's memory under load, alone
 race: ## runs the tests of the core with the race detector; needs a C compiler
 	@$(RACETEST) $(RACE_CORE) $(TESTFLAGS)
 
-race-compile: ## only compiles those tests
-	CGO_ENABLED=1 $(GO) list -race -test -export $(RACE_CORE) >/dev/null
-
 race-slow: build ## runs all other tests in which the race detector can find something
 	@$(call both,$(RACETEST) $(RACE_REST) $(TESTFLAGS),$(RACETEST) ./test/e2e -run 'TestEmbedded|TestNextCommand')
 
