@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"gregor/internal/base/health"
 )
 
 // Options are the arguments of NewRuntime.
@@ -42,6 +44,20 @@ type Runtime[E, R any] struct {
 	// it.
 	former map[int32]*Shard[E, R]
 	closed bool
+}
+
+// Shards is a [Runtime] as a service keeps it in a field. Behind this interface, the generic code
+// of the runtime is not compiled again in every package that uses the service.
+type Shards[E, R any] interface {
+	Elected(partition, leaderEpoch int32, log Log)
+	Resigned(partition, leaderEpoch int32)
+	Submit(partition int32, event E, done func(R, error))
+	SubmitAll(partitions []int32, event func(int32) E, collect func(int32, R, error), done func())
+	Broadcast(partitions []int32, event E, collect func(R, error), done func())
+	Mark(partition int32, m Marker, done func(error))
+	Partitions() []int32
+	ReportProblems(topic string, report health.Report)
+	Close()
 }
 
 // NewRuntime returns a runtime without partitions. The caller must call Close.

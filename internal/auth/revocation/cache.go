@@ -53,6 +53,12 @@ func newCache[V any](maxBytes int, sizeBytes func(V) int) *cache[V] {
 	return &cache[V]{maxBytes: maxBytes, sizeBytes: sizeBytes, slots: map[string]*lru.Element{}}
 }
 
+// getter is a cache as a field keeps it. Behind this interface, the generic code of the cache is
+// not compiled again in every package that uses TLS.
+type getter[V any] interface {
+	get(ctx context.Context, key string, maxAge time.Duration, fetch fetchFunc[V]) (*V, error)
+}
+
 // fetchFunc fetches a new value. before is the cached value, or nil.
 type fetchFunc[V any] func(ctx context.Context, before *V) (*V, error)
 

@@ -45,7 +45,7 @@ type Checker struct {
 	options     Options
 	files       *files // nil without ssl.crl.location
 	listFetcher *fetcher
-	downloads   *cache[download]
+	downloads   getter[download]
 	responders  *responders
 
 	mu     sync.Mutex

@@ -30,7 +30,7 @@ type responders struct {
 	responderPolicy
 	signers []*x509.Certificate // trust store certificates that may sign responses for any issuer
 	fetcher *fetcher
-	answers *cache[answer]
+	answers getter[answer]
 }
 
 // findSigners returns the trust store certificates that match the ocsp.responderCert* properties.

@@ -13,7 +13,12 @@ const maxGaps = 8192
 // Such a consumer asks for the start of a run until it gets a record. If each request began there,
 // the consumer might never cross a run that takes several downloads from the remote tier.
 type gaps struct {
-	ends *lru.Cache[gapStart, int64]
+	// ends is an LRU cache. The interface keeps its generic code from being compiled again in every
+	// package that uses this one.
+	ends interface {
+		Add(start gapStart, end int64) (hasEvicted bool)
+		Get(start gapStart) (end int64, isKnown bool)
+	}
 }
 
 // gapStart includes the leader epoch, because after an unclean election the same offsets may have

@@ -81,7 +81,7 @@ type Options struct {
 type Service struct {
 	config     func() Config
 	partitions atomic.Int32
-	runtime    *coordinator.Runtime[Event, kmsg.Response]
+	runtime    coordinator.Shards[Event, kmsg.Response]
 	rebalances rebalanceCounts
 }
 

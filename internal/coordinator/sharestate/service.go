@@ -16,7 +16,7 @@ import (
 // Service runs the share coordinator for the partitions of __share_group_state that this broker
 // leads. It is safe for concurrent use. Only Close blocks.
 type Service struct {
-	runtime *coordinator.Runtime[Event, Result]
+	runtime coordinator.Shards[Event, Result]
 	stop    context.CancelFunc
 	pruning sync.WaitGroup
 

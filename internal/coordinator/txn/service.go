@@ -66,7 +66,7 @@ type Service struct {
 	config     func() Config
 	producerID func(done func(id int64, err error))
 	partitions atomic.Int32
-	runtime    *coordinator.Runtime[Event, Reply]
+	runtime    coordinator.Shards[Event, Reply]
 	sender     *sender
 	ended      [len(outcomeNames)]atomic.Int64
 

@@ -15,7 +15,7 @@ const overheadBytes = 200
 // safe for concurrent use.
 type Cache[K comparable, V any] struct {
 	mu        sync.Mutex
-	entries   *simplelru.LRU[K, sized[V]]
+	entries   simplelru.LRUCache[K, sized[V]] // an interface, so that importers do not compile it again
 	freeBytes int
 }
 

@@ -43,7 +43,7 @@ func (c Cursor) offset(partition int32) int64 {
 // contains the whole cursor if that is short. Long cursors are kept in memory for a while.
 type Cursors struct {
 	mu        sync.Mutex
-	kept      *simplelru.LRU[string, string]
+	kept      simplelru.LRUCache[string, string]
 	keptBytes int
 }
 
