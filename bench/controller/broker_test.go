@@ -56,6 +56,9 @@ func (b *broker) start() (err error) {
 			Name: name, MinSupportedVersion: r.Min, MaxSupportedVersion: r.Max,
 		})
 	}
+	for _, name := range metadata.NodeFeatures(nil) {
+		req.Features = append(req.Features, kmsg.BrokerRegistrationRequestFeature{Name: name, MaxSupportedVersion: 1})
+	}
 	resp, err := ask(b.c.t.Context(), b.link, req, func(r *kmsg.BrokerRegistrationResponse) int16 { return r.ErrorCode })
 	if err != nil {
 		return errors.Join(err, b.listener.Close())
