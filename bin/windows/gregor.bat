@@ -13,7 +13,7 @@ if exist "%program%" goto run
 exit /b 127
 
 :build
-if not exist "%program%" >&2 echo gregor: building "%program%"; the first build takes one or two minutes
+if not exist "%program%" >&2 echo gregor: building "%program%"; the first build takes two or three minutes on two cores
 set CGO_ENABLED=0
 rem These are the flags of cmd/gregor/build.sh, except that Go records the commit itself.
 call go -C "%root%" build -trimpath "-gcflags=all=-dwarf=false" "-ldflags=-s -w" -o build\gregor.exe ./cmd/gregor <nul
