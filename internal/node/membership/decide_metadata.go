@@ -23,8 +23,11 @@ func metadataNotCurrent(s *situation) *Finding {
 	if len(s.controllers()) == 0 {
 		return because(cause)
 	}
-	found := because("%s; controllers: %s", cause, s.statusOf(s.controllers())).
-		advise("start most of the voters, with their newest disks; if those are lost for good, run %s on one voter", recoverCommand)
+	found := because("%s; controllers: %s", cause, s.statusOf(s.controllers()))
+	if len(s.outdatedAmong(s.controllers())) > 0 {
+		return found.advise("stop or upgrade the outdated controllers, because this node does not follow them")
+	}
+	found.advise("start most of the voters, with their newest disks; if those are lost for good, run %s on one voter", recoverCommand)
 	if s.mostControllersAreEmpty() {
 		return found.orBeginAnew(s)
 	}

@@ -15,20 +15,23 @@ import (
 
 // outdatedNode returns a finding if a node has turned out to run a release before 0.4.0.
 //
-// An outdated controller counts only if no other controller answers. Otherwise one voter that was
-// started with its old program by mistake would keep every other node from restarting. Such a voter
-// does no harm, because the other voters send it nothing.
+// Outdated controllers count only if they are most of the others. Otherwise one voter that was
+// started with its old program by mistake would keep every other node from restarting. This node
+// exchanges no metadata with such a voter.
 func outdatedNode(s *situation) *Finding {
-	peers := slices.Concat(s.formerVoters(), s.unknownBrokers())
-	if controllers := s.controllers(); s.allTried(controllers) && !s.heardAny(controllers) {
-		peers = append(peers, controllers...)
+	outdated := s.outdatedAmong(slices.Concat(s.formerVoters(), s.unknownBrokers()))
+	if controllers := s.outdatedAmong(s.controllers()); 2*len(controllers) > len(s.controllers()) {
+		outdated = append(outdated, controllers...)
 	}
-	for _, p := range peers {
-		if err := s.Answers[p.Addr].Err; errors.Is(err, peer.ErrOutdated) {
-			return because("%v", err)
-		}
+	if len(outdated) == 0 {
+		return nil
 	}
-	return nil
+	return because("%v", s.Answers[outdated[0].Addr].Err)
+}
+
+// outdatedAmong returns those of the peers that run a release before 0.4.0.
+func (s *situation) outdatedAmong(peers []Peer) []Peer {
+	return slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return !errors.Is(s.Answers[p.Addr].Err, peer.ErrOutdated) })
 }
 
 // noControllerAsked delays the start until the first controller has answered, so that the first
@@ -36,18 +39,14 @@ func outdatedNode(s *situation) *Finding {
 // of them, because one silent controller would then slow down every restart.
 func noControllerAsked(s *situation) *Finding {
 	controllers := s.controllers()
-	if s.Joined != "" || s.allTried(controllers) || s.heardAny(controllers) {
+	hasAnswered := func(p Peer) bool {
+		_, ok := s.heard(p.Addr)
+		return ok
+	}
+	if s.Joined != "" || s.allTried(controllers) || slices.ContainsFunc(controllers, hasAnswered) {
 		return nil
 	}
 	return because("waiting for the first answer of a controller; asked %s", s.statusOf(controllers))
-}
-
-// heardAny reports whether one of the peers has answered a Hello.
-func (s *situation) heardAny(peers []Peer) bool {
-	return slices.ContainsFunc(peers, func(p Peer) bool {
-		_, ok := s.heard(p.Addr)
-		return ok
-	})
 }
 
 // unknownBrokers returns the other unfenced brokers whose registration is not one of gregor 0.4.0
