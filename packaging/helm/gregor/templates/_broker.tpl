@@ -183,9 +183,13 @@ if [ "$KAFKA_NODE_ID" -lt {{ .Values.controllers }} ]; then
   KAFKA_ADVERTISED_LISTENERS=$KAFKA_ADVERTISED_LISTENERS,CONTROLLER://$POD_HOST:9093
 fi
 export CLUSTER_ID=${CLUSTER_ID:-auto}
-gregor pod --help >/dev/null 2>&1 || { echo "This chart needs an image of 0.4.0 or later; change image.tag." >&2; exit 1; }
+{{ include "gregor.refuseOldImageScript" . }}
 # Kubernetes would give a hung shutdown the rest of the long grace period. timeout passes SIGTERM on, and later kills the node.
 exec timeout --foreground --preserve-status --kill-after {{ .Values.shutdownSeconds }} 0 gregor container
+{{- end }}
+
+{{- define "gregor.refuseOldImageScript" -}}
+gregor pod --help >/dev/null 2>&1 || { echo "This chart needs an image of 0.4.0 or later; change image.tag." >&2; exit 1; }
 {{- end }}
 
 {{- define "gregor.stopScript" -}}

@@ -66,6 +66,7 @@ name: {{ $account.name | default ($create | ternary (include "gregor.name" .) ""
     - sh
     - -c
     - >-
+      {{ include "gregor.refuseOldImageScript" . }};
       exec gregor pod locate --into /mnt/location --account /mnt/account --node "$NODE_NAME"
       {{- with include "gregor.rackLabel" . }}
       --rack-label {{ . }}
