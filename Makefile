@@ -149,7 +149,8 @@ packages: dist ## installs, runs, upgrades and removes each package
 
 archive: export IMAGES =
 archive: dist ## the same for the archive alone, and renders the chart
-	@$(call both,$(PACKAGETEST) ./test/release/packages -run TestArchive,$(PACKAGETEST) ./test/release/chart -skip TestInKubernetes)
+	@$(call both,$(PACKAGETEST) ./test/release/packages -run TestArchive $(TESTFLAGS), \
+		$(PACKAGETEST) ./test/release/chart -skip TestInKubernetes $(TESTFLAGS))
 
 # The archive for arm64 under qemu, that for Windows under Wine, and what those for macOS contain. Needs Linux 6.7 on
 # amd64, root, mmdebstrap, iproute2, unzip and qemu-user-static. The first run installs Wine below ~/.cache/gregor.
@@ -196,7 +197,8 @@ race: ## runs the tests of the core with the race detector; needs a C compiler
 	@$(RACETEST) $(RACE_CORE) $(TESTFLAGS)
 
 race-slow: build ## runs all other tests in which the race detector can find something
-	@$(call both,$(RACETEST) $(RACE_REST) $(TESTFLAGS),$(RACETEST) ./test/e2e -run 'TestEmbedded|TestNextCommand')
+	@$(call both,$(RACETEST) $(RACE_REST) $(TESTFLAGS), \
+		$(RACETEST) ./test/e2e ./test/features/balance -run 'TestEmbedded|TestNextCommand|TestAutomaticModeOnASecured' $(TESTFLAGS))
 
 # Upgrades from the released versions, which are built from git, and rollbacks and restores.
 upgrade: build ## opens the data of each release, and rolls from the latest one and back
