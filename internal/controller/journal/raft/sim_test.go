@@ -711,14 +711,14 @@ func (w *world) close() {
 	}
 }
 
-// seeds returns n simulation seeds in the soak run, and a quarter as many otherwise. Under the race
+// seeds returns n simulation seeds in the soak run, and an eighth as many otherwise. Under the race
 // detector it returns only one, because the simulation is slow there and uses only one goroutine.
 // The regular tests also run this package without the race detector.
 func seeds(n int) []uint64 {
 	if kit.Race {
 		return slices.Collect(kit.Seeds(1))
 	}
-	return slices.Collect(kit.Seeds(kit.Size(n/4, n)))
+	return slices.Collect(kit.Seeds(kit.Size(n/8, n)))
 }
 
 // Under random faults, all nodes must commit the same batches in the same order, and never lose

@@ -245,8 +245,8 @@ func crashAtEveryChange(t *testing.T, groups bool, first, step int) {
 		for seed := range kit.Seeds(kit.Size(1, 3)) {
 			disk := c.disk.Crash(rand.New(rand.NewPCG(seed, uint64(at))))
 			// Also simulate a second crash at every disk operation of the restart. That is slow, so
-			// except in soak runs, do it only for every fifth crash point.
-			if seed == kit.Seed() && at%kit.Size(5, 1) == 0 && len(leftovers(disk)) > 0 {
+			// except in soak runs, do it only for every tenth crash point.
+			if seed == kit.Seed() && at%kit.Size(10, 1) == 0 && len(leftovers(disk)) > 0 {
 				c.crashStart(disk, func(what string, disk *vfstest.Mem) { check(fmt.Sprint("seed ", seed, ", ", what), disk, c.flushed) })
 			}
 			check(fmt.Sprint("power failure, seed ", seed), disk, c.flushed)

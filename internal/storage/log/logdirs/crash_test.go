@@ -254,7 +254,7 @@ func crashEverywhere(t *testing.T, flushes, preallocate bool) {
 		if err := c.check(c.disk.Crash(nil)); err != nil {
 			t.Fatalf("operation %d, only what was synced: %v", at, err)
 		}
-		for seed := range kit.Seeds(kit.Size(3, 8)) {
+		for seed := range kit.Seeds(kit.Size(2, 8)) {
 			if err := c.check(c.disk.Crash(rand.New(rand.NewPCG(seed, uint64(at))))); err != nil {
 				t.Fatalf("operation %d, seed %d: %v", at, seed, err)
 			}

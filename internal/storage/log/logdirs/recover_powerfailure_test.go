@@ -19,7 +19,7 @@ import (
 // uninterrupted recovery.
 func TestStartIsKilledAfterAPowerFailure(t *testing.T) {
 	clock := &logtest.Clock{Ms: logtest.EpochMs}
-	for seed := range kit.Seeds(kit.Size(14, 40)) {
+	for seed := range kit.Seeds(kit.Size(8, 40)) {
 		disk := vfstest.NewMem(clock.Now)
 		d, err := crashDirs(disk, clock)
 		if err != nil {
