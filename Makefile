@@ -377,8 +377,8 @@ in_each_module = failed=0; for module in . packaging examples/go; do (cd $$modul
 vet: ## runs go vet
 	$(call in_each_module,$(GO) vet ./...)
 
-# For other systems vet needs only the types, so nothing is optimized.
-FOREIGN_VET = $(GO) vet -gcflags='all=-N -l -dwarf=false' ./...
+# Only the packages with a file that Linux leaves out can give another result. vet needs only the types, so nothing is optimized.
+FOREIGN_VET = $(GO) vet -gcflags='all=-N -l -dwarf=false' $(shell GOOS=linux $(GO) list -f '{{if .IgnoredGoFiles}}{{.ImportPath}}{{end}}' ./...)
 vet-slow: ## runs go vet for macOS and Windows
 	$(call both,GOOS=darwin $(FOREIGN_VET),GOOS=windows $(FOREIGN_VET))
 
