@@ -19,8 +19,8 @@ tools='env GOGC=off GOMEMLIMIT=768MiB'
 if [ "${1:-}" = flags ]; then
 	# A compiler must not slow down the tests that run beside it, or they meet real timeouts. On Windows, nice and env would
 	# rewrite its arguments.
-	[ "${OS:-}" = Windows_NT ] || flags="$flags '-toolexec=nice $tools'"
-	exec echo "$flags"
+	[ "${OS:-}" != Windows_NT ] || exec echo "$flags"
+	exec echo "$flags '-toolexec=nice $tools'"
 fi
 [ "${OS:-}" != Windows_NT ] || tools=
 # shellcheck disable=SC2086 # a list of words
