@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"gregor/test/kit/declarations"
 )
 
 // selection maps the directory of a package to the sorted names of some of its tests.
@@ -23,11 +25,11 @@ func namedTests(only string) (selection, error) {
 	if err != nil {
 		return nil, err
 	}
-	declarations, err := readDeclarations(dir)
+	all, err := declarations.Read(dir)
 	if err != nil {
 		return nil, err
 	}
-	names := testsAmong(declarations, func(d declaration) bool { return matcher.MatchString(d.names[0]) })
+	names := slices.DeleteFunc(declarations.Tests(all), func(name string) bool { return !matcher.MatchString(name) })
 	if len(names) == 0 {
 		return nil, fmt.Errorf("the directory %s has no test whose whole name matches %q", dir, pattern)
 	}
@@ -56,15 +58,15 @@ func changedTests(since string) (selection, error) {
 	}
 	chosen := selection{}
 	for _, dir := range slices.Concat(slices.Collect(maps.Keys(files)), slices.Collect(maps.Keys(hasNewData))) {
-		declarations, err := readDeclarations(dir)
+		all, err := declarations.Read(dir)
 		if err != nil {
 			return nil, err
 		}
-		changed := changedNames(declarations, files[dir], since)
-		names := testsThatUse(declarations, changed)
+		changed := changedNames(all, files[dir], since)
+		names := declarations.TestsThatUse(all, changed)
 		// A helper that no test names, such as a method behind an interface, may concern any test.
-		if hasNewData[dir] || changed["TestMain"] || changed["init"] || len(changed) > 0 && len(names) == 0 {
-			names = testsAmong(declarations, func(declaration) bool { return true })
+		if hasNewData[dir] || len(changed) > 0 && len(names) == 0 {
+			names = declarations.Tests(all)
 		}
 		if len(names) > 0 {
 			chosen[dir] = names
@@ -75,37 +77,23 @@ func changedTests(since string) (selection, error) {
 
 // changedNames returns the names that the given files now declare with other code than any of them
 // did in a commit. So a declaration that has only moved to another file has not changed.
-func changedNames(now []declaration, files []string, since string) map[string]bool {
+func changedNames(now []declarations.Declaration, files []string, since string) map[string]bool {
 	existed := map[string]bool{}
 	for _, file := range files {
 		// A file that the commit does not have, or has with a syntax error, declared nothing.
 		source, _ := git("show", since+":"+file)
-		before, _ := parseDeclarations(file, []byte(source))
+		before, _ := declarations.Parse(file, []byte(source))
 		for _, d := range before {
-			existed[d.code] = true
+			existed[d.Code] = true
 		}
 	}
 	changed := map[string]bool{}
 	for _, d := range now {
-		if slices.Contains(files, d.file) && !existed[d.code] {
-			d.addNamesTo(changed)
+		if slices.Contains(files, d.File) && !existed[d.Code] {
+			d.AddNamesTo(changed)
 		}
 	}
 	return changed
-}
-
-// testsThatUse returns the tests that have one of the names, or use one, also through helpers.
-func testsThatUse(declarations []declaration, names map[string]bool) []string {
-	reached := maps.Clone(names)
-	for before := -1; before != len(reached); {
-		before = len(reached)
-		for _, d := range declarations {
-			if slices.ContainsFunc(d.uses, func(name string) bool { return reached[name] }) {
-				d.addNamesTo(reached)
-			}
-		}
-	}
-	return testsAmong(declarations, func(d declaration) bool { return reached[d.names[0]] })
 }
 
 // mergeBase returns the commit at which HEAD has left its upstream branch or origin/main, or HEAD.
