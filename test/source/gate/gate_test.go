@@ -1,4 +1,4 @@
-// Package gate checks the list of tests in test/gate.mk.
+// Package gate checks the list of tests in test/gate.mk, and the script test/steps.
 package gate
 
 import (
