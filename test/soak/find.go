@@ -23,10 +23,13 @@ var withOwnTargets = []string{
 	"test/release/chart", "test/release/image", "test/release/packages", "test/release/upgrade",
 }
 
-// inSimulations lists the tests that the job of the simulations already runs with new seeds.
+// inSimulations lists the tests that the targets sim-… already run.
 var inSimulations = map[string][]string{
-	"test/sim":       {"TestSeeds", "TestSameSeedSameTrace"},
-	"test/sim/nodes": {"TestSeeds", "TestGroups", "TestTiered", "TestLastCopy", "TestMirrors", "TestSameSeedSameHistory"},
+	"test/sim": {"TestSeeds", "TestSameSeedSameTrace"},
+	"test/sim/nodes": {
+		"TestSeeds", "TestGroups", "TestTiered", "TestLastCopy", "TestMirrors",
+		"TestSameSeedSameHistory", "TestSeedsThatFailed", "TestMirrorSeedsThatFailed",
+	},
 }
 
 // findChecks returns a check for each package with tests that differ in a soak, and one for each
