@@ -37,7 +37,7 @@ func (r runner) run(interrupted context.Context, jobs []job, duration time.Durat
 	for j, c, ok := s.next(); ok; j, c, ok = s.next() {
 		fmt.Fprintf(r.out, "%-50s", c.name)
 		done := r.runOne(j, c)
-		if interrupted.Err() != nil {
+		if wasInterrupted(interrupted, done) {
 			fmt.Fprintln(r.out, "interrupted")
 			break
 		}
@@ -52,6 +52,18 @@ func (r runner) run(interrupted context.Context, jobs []job, duration time.Durat
 		results = append(results, done)
 	}
 	return results
+}
+
+// wasInterrupted reports whether a signal has ended a check. The signal goes to the whole process
+// group, so the check can die of it before this process has seen it.
+func wasInterrupted(interrupted context.Context, done result) bool {
+	if done.err != nil {
+		select {
+		case <-interrupted.Done():
+		case <-time.After(time.Second):
+		}
+	}
+	return interrupted.Err() != nil
 }
 
 func (r runner) runOne(j job, c check) result {

@@ -4,10 +4,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -53,6 +55,16 @@ func TestAnInterruptedSoakIsNoPass(t *testing.T) {
 	if err == nil || !strings.Contains(out.String(), "There was no time for: good.") {
 		t.Errorf("got error %v and the report %q, want an error and the check's name", err, &out)
 	}
+}
+
+func TestACheckThatSeesCtrlCBeforeTheSoakHasNotFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		interrupted, stop := context.WithTimeout(t.Context(), time.Millisecond)
+		defer stop()
+		if !wasInterrupted(interrupted, result{err: errors.New("signal: interrupt")}) {
+			t.Error("the check counts as failed, and the soak would start the next one")
+		}
+	})
 }
 
 // A check has failed in one soak, and the next soak does not get to it. The second soak must still
