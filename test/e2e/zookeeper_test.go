@@ -36,9 +36,8 @@ func startOnZooKeeper(t *testing.T, extra ...string) (*zookeeper.Any, *kit.Clust
 		t.Skip("a cluster of ours")
 	}
 	z := zookeeper.StartAny(t, "maxSessionTimeout=3600000")
-	c := kit.StartCluster(t, kit.ClusterOptions{ZooKeeper: z.Connect, Extra: append([]string{
-		"zookeeper.session.timeout.ms=3600000", "zookeeper.connection.timeout.ms=60000",
-	}, extra...)})
+	settings := append([]string{"zookeeper.session.timeout.ms=3600000"}, extra...)
+	c := kit.StartCluster(t, kit.ClusterOptions{ZooKeeper: z.Connect, Extra: settings})
 	return z, c
 }
 

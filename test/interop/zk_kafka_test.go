@@ -41,7 +41,7 @@ func startApacheBrokers(t *testing.T, connect string, changes ...func(*reference
 		b.options[id] = reference.BrokerOptions{
 			Dir: filepath.Join(root, fmt.Sprint(id)), Port: port, ID: id, ZooKeeper: connect, Heap: "256m", Extra: []string{
 				"offsets.topic.num.partitions=3", "offsets.topic.replication.factor=3",
-				"min.insync.replicas=2", "zookeeper.session.timeout.ms=6000", "replica.lag.time.max.ms=4000",
+				"min.insync.replicas=2", "zookeeper.session.timeout.ms=6000", kit.WaitForZooKeeper, "replica.lag.time.max.ms=4000",
 				"log.cleaner.dedupe.buffer.size=10485760", "num.network.threads=1", "num.io.threads=2", "auto.create.topics.enable=false",
 			},
 		}

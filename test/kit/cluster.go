@@ -138,11 +138,16 @@ func StartController(t testing.TB, settings ...string) (controller *Server, ofBr
 	return controller, slices.Concat(quorum, []string{"process.roles=broker"})
 }
 
+// WaitForZooKeeper is a setting that lets a starting broker wait for ZooKeeper as long as a test
+// waits. Without it, a test that shortens the session timeout also shortens this wait.
+var WaitForZooKeeper = fmt.Sprint("zookeeper.connection.timeout.ms=", Patience.Milliseconds())
+
 // onZooKeeper returns the options for a node of a cluster that runs on ZooKeeper.
 func (o ClusterOptions) onZooKeeper(dir string, port, id int) Options {
 	return Options{Ours: true, Dir: dir, Port: port, Extra: []string{
 		fmt.Sprintf("node.id=%d", id),
 		"zookeeper.connect=" + o.ZooKeeper,
+		WaitForZooKeeper,
 		fmt.Sprintf("offsets.topic.replication.factor=%d", o.Nodes),
 		"default.replication.factor=" + fmt.Sprint(o.Nodes),
 		"offsets.topic.num.partitions=6",

@@ -115,6 +115,7 @@ func startClusterOnZooKeeper(t testing.TB) *cluster {
 			fmt.Sprintf("listeners=PLAINTEXT://%s:9092", address(id)),
 			"zookeeper.connect=" + address(zooKeeperHost).String() + ":2181",
 			"zookeeper.session.timeout.ms=3000",
+			kit.WaitForZooKeeper,
 		}
 	})
 	z.start(t)

@@ -255,12 +255,16 @@ func (x *transactions) teller(id string, seed uint64) {
 			x.t.Errorf("%s: %v", id, err)
 			return
 		}
+		// ProduceSync ignores its context once a record is sent. Only Close ends it then.
+		takeBack := context.AfterFunc(x.ctx, p.Close)
 		for err == nil && x.ctx.Err() == nil {
 			attempt++
 			err = x.transfer(p, random, fmt.Sprintf("%s/%d", id, attempt), attempt)
 			<-time.After(betweenTransfers)
 		}
-		p.Close()
+		if takeBack() {
+			p.Close()
+		}
 	}
 }
 

@@ -54,7 +54,7 @@ func onZooKeeper(t *testing.T, brokers int, extra ...string) (zooKeeper *node, n
 	up(zooKeeper)
 	for _, n := range nodes {
 		n.set(fmt.Sprint("broker.id=", n.id), "listeners=PLAINTEXT://"+n.addr,
-			logDirs(n.dataDir()), "zookeeper.connect="+zooKeeper.addr+"/kafka")
+			logDirs(n.dataDir()), "zookeeper.connect="+zooKeeper.addr+"/kafka", kit.WaitForZooKeeper)
 		n.set(extra...)
 	}
 	up(nodes...)
