@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,20 +18,18 @@ var soakCalls = map[string]bool{
 	"kit.Soak": true, "kit.SoakOnly": true, "kit.Size": true, "kit.Seed": true, "kit.Seeds": true, "kit.AtMost": true, "rapid.Check": true,
 }
 
-// withOwnTargets lists the packages whose tests need the variables or flags of a Makefile target.
-var withOwnTargets = []string{
-	"test/failures/faults", "test/features/console", "test/interop", "test/interop/ecosystem",
-	"test/release/chart", "test/release/image", "test/release/packages", "test/release/upgrade",
-}
+// inOtherChecks matches PACKAGE:TEST for the tests that other checks run, with the variables or
+// flags of a Makefile target.
+var inOtherChecks = regexp.MustCompile("^(" + strings.Join([]string{
+	`test/(failures/faults|features/console|interop.*|release/.*):.*`,
+	`test/protocol/(admin|datapath|groups):(TestSameAnswersAsKafka|.*Recordings.*|TestRandom)`,
+	`test/sim:Test(Seeds|SameSeedSameTrace)`,
+	`test/sim/nodes:Test(Seeds|Groups|Tiered|LastCopy|Mirrors|SameSeedSameHistory|.*SeedsThatFailed)`,
+	`(internal/storage/objstore/s3|test/features/tiered):.*OnS3.*`,
+}, "|") + ")$")
 
-// inSimulations lists the tests that the targets sim-… already run.
-var inSimulations = map[string][]string{
-	"test/sim": {"TestSeeds", "TestSameSeedSameTrace"},
-	"test/sim/nodes": {
-		"TestSeeds", "TestGroups", "TestTiered", "TestLastCopy", "TestMirrors",
-		"TestSameSeedSameHistory", "TestSeedsThatFailed", "TestMirrorSeedsThatFailed",
-	},
-}
+// goTest runs tests of a package. The program in front fails if all of them are skipped.
+const goTest = "go run ./test/kit/progress go test -json ./%s -vet=off -count=1 -timeout 20m -run '^(%s)$'"
 
 // findChecks returns a check for each package with tests that differ in a soak, and one for each
 // package with fuzz targets. It reads the sources, so that nobody can forget to list a test.
@@ -44,10 +43,10 @@ func findChecks(root string) (tests, fuzzing []check, err error) {
 		}
 		all, err := declarations.Read(path.Join(root, pkg))
 		names := slices.DeleteFunc(declarations.TestsThatUse(all, soakCalls), func(name string) bool {
-			return isFuzzTarget(name) || slices.Contains(inSimulations[pkg], name)
+			return isFuzzTarget(name) || inOtherChecks.MatchString(pkg+":"+name)
 		})
-		if len(names) > 0 && !slices.Contains(withOwnTargets, pkg) {
-			command := fmt.Sprintf("go test ./%s -vet=off -count=1 -timeout 20m -run '^(%s)$'", pkg, strings.Join(names, "|"))
+		if len(names) > 0 {
+			command := fmt.Sprintf(goTest, pkg, strings.Join(names, "|"))
 			tests = append(tests, check{name: "test " + pkg, command: command, narrow: narrowGo})
 		}
 		if slices.ContainsFunc(declarations.Tests(all), isFuzzTarget) {

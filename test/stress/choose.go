@@ -65,7 +65,7 @@ func changedTests(since string) (selection, error) {
 		changed := changedNames(all, files[dir], since)
 		names := declarations.TestsThatUse(all, changed)
 		// A helper that no test names, such as a method behind an interface, may concern any test.
-		if hasNewData[dir] || len(changed) > 0 && len(names) == 0 {
+		if hasNewData[dir] || changed["TestMain"] || changed["init"] || len(changed) > 0 && len(names) == 0 {
 			names = declarations.Tests(all)
 		}
 		if len(names) > 0 {

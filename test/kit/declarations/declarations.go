@@ -120,8 +120,7 @@ func Tests(all []Declaration) (names []string) {
 	return slices.Compact(names)
 }
 
-// TestsThatUse returns the tests that have one of the names, or use one, also through helpers. What
-// TestMain or init uses concerns all tests.
+// TestsThatUse returns the tests that have one of the names, or use one, also through helpers.
 func TestsThatUse(all []Declaration, names map[string]bool) []string {
 	reached := maps.Clone(names)
 	for before := -1; before != len(reached); {
@@ -132,5 +131,5 @@ func TestsThatUse(all []Declaration, names map[string]bool) []string {
 			}
 		}
 	}
-	return slices.DeleteFunc(Tests(all), func(test string) bool { return !reached[test] && !reached["TestMain"] && !reached["init"] })
+	return slices.DeleteFunc(Tests(all), func(test string) bool { return !reached[test] })
 }
