@@ -60,8 +60,10 @@ bench-backup: build build/bench ## measures gregor backup beside a plain copy
 	build/bench backup -gregor build/gregor -servers gregor -cases '$(CASES)' $(BENCHFLAGS)
 
 # Part of the soak, with smaller sizes. The start of the command then counts for more, so a figure may miss its goal by 30 %.
+# These cases have each store, each source and each number of partitions, and each store with and without a key.
 bench-backup-small: build build/bench ## fails if gregor backup is far from its goals
-	build/bench backup -gregor build/gregor -servers gregor -small -tolerance 1.3 -touch 1000 -quiet $(BENCHFLAGS)
+	build/bench backup -gregor build/gregor -servers gregor -cases 'backup-(directory-1|directory-key|apache|s3-32|large|partitions)' \
+		-small -tolerance 1.3 -touch 1000 -quiet $(BENCHFLAGS)
 
 # Everything, with peers, into docs/performance.md and its pictures: hours. With CASES, those alone.
 bench-document: build build/bench build/nats-server ## measures everything for docs/performance.md; takes hours

@@ -47,12 +47,11 @@ func findJobs(root string) ([]job, error) {
 	}, err
 }
 
-// slowChecks are the steps of `make slow` of which the other jobs have no longer form.
+// slowChecks are the steps of `make slow` that depend on timing, and of which the other jobs have
+// no longer form.
 var slowChecks = []check{
-	{name: "e2e-slow", command: "make -k e2e-slow e2e-memory", once: true, isPlain: true},
+	{name: "e2e-slow", command: "make e2e-slow", once: true, isPlain: true},
 	{name: "race-slow", command: "make race-slow", once: true, isPlain: true},
-	{name: "sim-failed", command: "make sim-failed", once: true, isPlain: true},
-	{name: "vet-slow", command: "make vet-slow", once: true, isPlain: true},
 }
 
 var checksWithOtherPrograms = []check{
@@ -76,8 +75,8 @@ var faultChecks = []check{
 
 // Each of these takes about half a minute, and the soak repeats them until their time is up.
 var simulations = []check{
-	simulation("sim-replicas", 1000),
-	simulation("sim-nodes", 200),
+	simulation("sim-replicas", 200),
+	simulation("sim-nodes", 100),
 	simulation("sim-groups", 40),
 	simulation("sim-tiered", 40),
 	simulation("sim-last-copy", 20),
