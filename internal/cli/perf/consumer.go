@@ -65,9 +65,9 @@ func (f *consumerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	defer client.Close(cl)
 	_, stopGrace := client.WithGrace(ctx, cl)
 	defer stopGrace()
+	defer client.Close(cl) // within the same grace period as the last commit
 	if topics != nil {
 		following, stop := context.WithCancel(ctx)
 		defer stop()
