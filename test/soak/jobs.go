@@ -37,13 +37,13 @@ const (
 func findJobs(root string) ([]job, error) {
 	tests, fuzzing, err := findChecks(root)
 	return []job{
-		{"slow", 15 * time.Minute, slowChecks},
-		{"other programs", 37 * time.Minute, checksWithOtherPrograms},
-		{"faults", 18 * time.Minute, faultChecks},
-		{"simulations", 13 * time.Minute, simulations},
-		{"benchmarks", 12 * time.Minute, benchmarks},
-		{"tests", 15 * time.Minute, tests},
-		{"fuzzing", 10 * time.Minute, fuzzing},
+		{"slow", 12 * time.Minute, slowChecks},
+		{"other programs", 38 * time.Minute, checksWithOtherPrograms},
+		{"faults", 12 * time.Minute, faultChecks},
+		{"simulations", 10 * time.Minute, simulations},
+		{"benchmarks", 13 * time.Minute, benchmarks},
+		{"tests", 24 * time.Minute, tests},
+		{"fuzzing", 11 * time.Minute, fuzzing},
 	}, err
 }
 
