@@ -99,16 +99,20 @@ func (c *cable) dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, ctx.Err()
 	}
 	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
-	if err == nil {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.open == nil {
-			c.open = map[net.Conn]string{}
-		}
-		c.open[conn] = addr
-		conn = cableEnd{conn, c}
+	if err != nil {
+		return nil, err
 	}
-	return conn, err
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cut == addr { // pulled during the dial, when pull could not yet find this connection
+		_ = conn.Close()
+		return nil, net.ErrClosed
+	}
+	if c.open == nil {
+		c.open = map[net.Conn]string{}
+	}
+	c.open[conn] = addr
+	return cableEnd{conn, c}, nil
 }
 
 func (c *cable) pull(addr string) {

@@ -55,9 +55,13 @@ func (l *link) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	lc := &linkConn{Conn: c, l: l}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.down { // went down during the dial, when set could not yet find this connection
+		_ = c.Close()
+		return nil, errDown
+	}
+	lc := &linkConn{Conn: c, l: l}
 	l.conns[lc] = struct{}{}
 	return lc, nil
 }
