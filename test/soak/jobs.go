@@ -50,7 +50,7 @@ func findJobs(root string) ([]job, error) {
 // slowChecks are the steps of `make slow` that depend on timing, and of which the other jobs have
 // no longer form.
 var slowChecks = []check{
-	{name: "e2e-slow", command: "make e2e-slow", once: true, isPlain: true},
+	{name: "e2e-slow", command: "make -k e2e-slow e2e-memory", once: true, isPlain: true},
 	{name: "race-slow", command: "make race-slow", once: true, isPlain: true},
 }
 
