@@ -143,6 +143,7 @@ func (n *Node) open(ctx context.Context, r *run) (*node.Node, error) {
 		return nil, err
 	}
 	o.Dial = p.Dial
+	o.TemporaryData = n.cluster.temp != ""
 	o.Hooks = node.Hooks{Listen: p.Listen, Disk: p.Disk, Intercept: func(name string, l net.Listener) net.Listener {
 		if name != clientListener {
 			return l

@@ -22,6 +22,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"slices"
 	"time"
 
 	"gregor/internal/base/logging"
@@ -96,6 +97,7 @@ func Start(ctx context.Context, c Config) (b *Broker, err error) {
 	if err != nil {
 		return b, fmt.Errorf("gregor: %w", err)
 	}
+	options.TemporaryData = slices.Equal(options.Config.LogDirs(), []string{b.temp})
 	if b.node, err = node.Start(ctx, options); err != nil {
 		return b, fmt.Errorf("gregor: %w", err)
 	}

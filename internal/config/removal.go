@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 )
@@ -42,7 +43,12 @@ func InheritedCleanup(layers ...map[string]string) Cleanup {
 	for _, props := range layers {
 		broker.layers = append(broker.layers, layer{SourceStatic, props})
 	}
-	topic := Values{scope: ScopeTopic, parent: broker}
+	return broker.Cleanup()
+}
+
+// Cleanup returns what a topic without overrides inherits from a broker's settings.
+func (v *Values) Cleanup() Cleanup {
+	topic := Values{scope: ScopeTopic, parent: v}
 	var c Cleanup
 	for i, name := range cleanupKeys {
 		c.texts[i], _ = topic.Text(name)
@@ -95,6 +101,31 @@ func (c Cleanup) hasPolicy(policy string, inDoubt bool) bool {
 func (c Cleanup) isUnlimited(name string) bool {
 	limit, isKnown := c.value(name).(int64)
 	return isKnown && limit < 0
+}
+
+// Limits are the numbers of a [Cleanup]. A higher one keeps more, and math.MaxInt64 is no limit.
+type Limits struct {
+	RetentionMs, RetentionBytes                               int64
+	MinCompactionLagMs, MaxCompactionLagMs, DeleteRetentionMs int64
+}
+
+// Limits returns the limits that are certainly in force. A value that the cleanup policy does not
+// use, or that cannot be parsed, counts as no limit.
+func (c Cleanup) Limits() Limits {
+	limit := func(policy, name string) int64 {
+		value, isKnown := c.value(name).(int64)
+		if !isKnown || value < 0 || !c.hasPolicy(policy, false) {
+			return math.MaxInt64
+		}
+		return value
+	}
+	return Limits{
+		RetentionMs:        limit("delete", "retention.ms"),
+		RetentionBytes:     limit("delete", "retention.bytes"),
+		MinCompactionLagMs: limit("compact", "min.compaction.lag.ms"),
+		MaxCompactionLagMs: limit("compact", "max.compaction.lag.ms"),
+		DeleteRetentionMs:  limit("compact", "delete.retention.ms"),
+	}
 }
 
 // Removal describes a change to a topic setting that can cause records to be deleted sooner, such

@@ -37,6 +37,9 @@ type Options struct {
 	// InContainer says that clients may reach the node through published ports, which the node
 	// cannot reach itself.
 	InContainer bool
+	// TemporaryData says that no later run will read the log directories after a power failure, so
+	// that acks=all need not wait for the sync of a partition's only copy.
+	TemporaryData bool
 	// FitCoordinatorTopics is the option of that name in [broker.Options].
 	FitCoordinatorTopics bool
 	// ProcessProblems holds health problems that concern the whole process. The node reports them
@@ -59,6 +62,7 @@ type Node struct {
 	problems health.Board
 
 	fitCoordinatorTopics bool
+	temporaryData        bool
 
 	live          *config.Live
 	dynamicConfig *settings.Dynamic
@@ -84,6 +88,7 @@ type Node struct {
 func newNode(o Options) *Node {
 	n := &Node{hooks: o.Hooks, disk: o.Hooks.disk(vfs.OS{}), dial: o.Dial, now: o.Now, logs: o.Logs}
 	n.fitCoordinatorTopics = o.FitCoordinatorTopics
+	n.temporaryData = o.TemporaryData
 	if n.logs == nil {
 		n.logs = logging.Discard()
 	}

@@ -17,6 +17,7 @@ import (
 // so that new settings are in effect before other publishers see the metadata image.
 func (n *Node) settingsPublishers() []metadata.Publisher {
 	n.dynamicConfig = settings.NewDynamic(n.NodeID(), n.live, n.logs.Part("config"))
+	n.dynamicConfig.TemporaryData = n.temporaryData
 	n.problems.Watch(n.dynamicConfig.ReportProblems)
 	return []metadata.Publisher{n.dynamicConfig, settings.WithoutEffect{Logger: n.logs.Part("config")}}
 }

@@ -38,6 +38,8 @@ type Broker struct {
 	// replica by default in wurstmeister's image, and three in Confluent's, and a container for the
 	// one can look exactly like a container for the other.
 	FitCoordinatorTopics bool
+	// TemporaryData is set if no log directory is on a volume.
+	TemporaryData bool
 }
 
 // Broker derives the settings of a broker. If no properties are given at all, they are those of a

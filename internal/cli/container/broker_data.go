@@ -34,6 +34,7 @@ func (b *Broker) placeData(apacheDir string, isBitnami bool) error {
 		dirs = []string{dir}
 		b.Properties["log.dirs"] = b.path(dir)
 	}
+	b.TemporaryData = !slices.ContainsFunc(dirs, func(dir string) bool { return !b.mountOf(dir).isOwnLayer })
 	for _, dir := range append(dirs, properties.List(b.Properties["metadata.log.dir"])...) {
 		b.warnWithoutVolume(dir, places)
 	}

@@ -65,3 +65,19 @@ func TestTheDirectoryOfARunningBrokerIsNotTakenOver(t *testing.T) {
 	defer lock.Close()
 	wantSettings(t, brokerOf(t, c).Settings, pairs{"log.dirs": newDir}, "")
 }
+
+func TestOnlyDataWithoutAnyVolumeIsTemporary(t *testing.T) {
+	for name, c := range map[string]struct {
+		fixture
+		want bool
+	}{
+		"no volume":          {fixture{env: node}, true},
+		"a volume":           {fixture{env: node, volumes: images.Volume}, false},
+		"the image's volume": {fixture{env: wurstmeister}, false},
+		"one of two":         {fixture{env: "KAFKA_LOG_DIRS=/a,/b", volumes: "/b"}, false},
+	} {
+		if got := brokerOf(t, c.open(t)).TemporaryData; got != c.want {
+			t.Errorf("%s: TemporaryData is %v, want %v", name, got, c.want)
+		}
+	}
+}

@@ -92,16 +92,18 @@ func (c *Container) checkWritable(dir string) error {
 	return nil
 }
 
-// warnWithoutVolume warns if the data in a directory would be lost with the container.
-func (s *Settings) warnWithoutVolume(dir string, p dataPlaces) {
-	if s.mounts == nil {
-		return
-	}
+// mountOf returns the mount that has the files of a directory.
+func (s *Settings) mountOf(dir string) mount {
 	absolute, _ := filepath.Abs(dir)
 	if resolved, err := filepath.EvalSymlinks(absolute); err == nil {
 		absolute = resolved
 	}
-	if s.mounts.of(absolute).kind == lastingVolume {
+	return s.mounts.of(absolute)
+}
+
+// warnWithoutVolume warns if the data in a directory would be lost with the container.
+func (s *Settings) warnWithoutVolume(dir string, p dataPlaces) {
+	if s.mounts == nil || s.mountOf(dir).kind == lastingVolume {
 		return
 	}
 	advice := "to keep the data, mount a named volume at " + dir

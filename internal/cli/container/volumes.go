@@ -26,6 +26,9 @@ const (
 type mount struct {
 	point string
 	kind  volumeKind
+	// isOwnLayer is set for the overlay that is removed with the container. A root of another type
+	// may be the disk of a virtual machine.
+	isOwnLayer bool
 }
 
 // mounts lists the file systems of a container, in the order in which they were mounted.
@@ -40,6 +43,7 @@ func readMounts(root string) (all mounts) {
 		switch {
 		case m.point == "/":
 			m.kind = noVolume
+			m.isOwnLayer = info.Type == "overlay"
 		case unnamed.MatchString(info.Root) && m.point == images.Volume:
 			m.kind = imageVolume
 		case unnamed.MatchString(info.Root), strings.Contains(info.Root, "kubernetes.io~empty-dir"):

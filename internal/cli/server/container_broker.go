@@ -32,7 +32,7 @@ func runContainerBroker(ctx context.Context, c *container.Container, log logOpti
 		}
 	}
 	b := &broker{command: containerCommand, log: log}
-	b.options = node.Options{InContainer: true, FitCoordinatorTopics: s.FitCoordinatorTopics}
+	b.options = node.Options{InContainer: true, TemporaryData: s.TemporaryData, FitCoordinatorTopics: s.FitCoordinatorTopics}
 	b.started = func(ctx context.Context, n *node.Node, logs *logging.Logs) {
 		applyFile(ctx, n, file, logs.Part("container"))
 		createTopics(ctx, n, s.Topics, logs.Part("container"))

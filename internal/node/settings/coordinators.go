@@ -36,6 +36,7 @@ func GroupCoordinator(live *config.Live, groups *Groups) func() group.Config {
 		c := current()
 		view := groups.now.Load()
 		c.Cluster = &view.Cluster
+		c.OffsetsRetentionMs = max(c.OffsetsRetentionMs, view.offsetsRetentionMs)
 		c.OffsetsTopicMaxBatchSize = cmp.Or(view.offsetsBatchBytes, c.OffsetsTopicMaxBatchSize)
 		return c
 	}

@@ -19,6 +19,9 @@ import (
 
 // Dynamic applies settings that were changed at run time.
 type Dynamic struct {
+	// TemporaryData is the node's option of that name. Set it before the first use.
+	TemporaryData bool
+
 	node int32
 	live *config.Live
 	log  *slog.Logger
@@ -27,6 +30,7 @@ type Dynamic struct {
 	// the settings in force.
 	cleanupStale atomic.Bool
 	invalid      health.Board // holds a problem while the last image's settings cannot be applied
+	others       atomic.Pointer[[]otherCleanup]
 
 	mu           sync.Mutex        // guards the fields below, and keeps updates in order
 	cluster, own map[string]string // the cluster-wide and per-broker settings of the last image
@@ -41,11 +45,16 @@ type Dynamic struct {
 // NewDynamic returns a Dynamic that keeps the given config.Live up to date with the node's dynamic
 // settings.
 func NewDynamic(node int32, live *config.Live, log *slog.Logger) *Dynamic {
-	return &Dynamic{node: node, live: live, log: log}
+	p := &Dynamic{node: node, live: live, log: log}
+	p.others.Store(new([]otherCleanup))
+	return p
 }
 
 // Publish implements metadata.Publisher.
 func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
+	if changesBrokers(delta) {
+		p.others.Store(new(otherCleanups(image, p.node)))
+	}
 	if !changesBrokerConfig(delta, p.node) {
 		return
 	}
@@ -77,6 +86,7 @@ func (p *Dynamic) Publish(delta *metadata.Delta, image *metadata.Image) {
 func (p *Dynamic) ReportProblems(report health.Report) {
 	p.invalid.ReportTo(report)
 	p.reportHidden(report)
+	p.reportLongerRetention(report)
 	if class := p.live.Load().String("replica.selector.class"); !isKnownSelector(class) {
 		report(health.Problem{
 			Kind:    health.DoubtfulSetting,
@@ -97,18 +107,25 @@ func (p *Dynamic) ReportProblems(report health.Report) {
 // current defaults.
 func (p *Dynamic) TopicConfig(topic string, overrides map[string]string) (replica.TopicConfig, error) {
 	c, err := Topic(p.live.Load(), overrides)
-	if err == nil && topic == ident.RemoteLogTopic {
+	if err != nil {
+		return c, err
+	}
+	c.SyncsOnlyCopy = c.SyncsOnlyCopy && !p.TemporaryData
+	for _, other := range *p.others.Load() {
+		keepAsLongAs(c.Log, other.cleanup.With(overrides).Limits())
+	}
+	if topic == ident.RemoteLogTopic {
 		keepForever(c.Log)
 	}
 	// Never tier the topic of a coordinator, which must be able to load its state without the
 	// remote store. Kafka also ignores the setting for these topics.
-	if err == nil && c.Log.Tiering.Enabled && ident.IsInternal(topic) {
+	if c.Log.Tiering.Enabled && ident.IsInternal(topic) {
 		c.Log.Tiering = log.Tiering{}
 	}
-	if err == nil && p.cleanupStale.Load() {
+	if p.cleanupStale.Load() {
 		c.Log = c.Log.Provisional()
 	}
-	return c, err
+	return c, nil
 }
 
 // decidesCleanup reports whether a setting decides which records are deleted or compacted.
@@ -128,7 +145,7 @@ func changesBrokerConfig(delta *metadata.Delta, node int32) bool {
 }
 
 // ReplicaPublisher passes each metadata image to the replica manager. If the image changes the
-// broker's default settings, it applies the new defaults to the replicas afterwards.
+// defaults of this broker, or the retention of another, it applies them to the replicas afterwards.
 //
 // The order matters. Suppose that one image sets retention.ms=-1 for a topic, and lowers
 // log.retention.ms for the cluster. If the new default came first, the topic would briefly have the
@@ -145,7 +162,7 @@ type ReplicaPublisher struct {
 // Publish implements metadata.Publisher.
 func (p ReplicaPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 	p.Replicas.Publish(delta, image)
-	if changesBrokerConfig(delta, p.NodeID) {
+	if changesBrokerConfig(delta, p.NodeID) || changesOtherCleanups(delta, image, p.NodeID) {
 		p.Replicas.Reconfigure()
 	}
 }

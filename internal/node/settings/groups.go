@@ -38,12 +38,14 @@ type groupView struct {
 	// offsetsBatchBytes caches max.message.bytes of __consumer_offsets, because every offset commit
 	// needs it. It is 0 if the topic does not set it.
 	offsetsBatchBytes int
+	// offsetsRetentionMs is the longest retention of offsets that any broker has.
+	offsetsRetentionMs int64
 }
 
 // NewGroups returns a Groups that is initialized from image.
 func NewGroups(live *config.Live, image *metadata.Image, log *slog.Logger) *Groups {
 	c := &Groups{live: live, log: log}
-	view := &groupView{image: image}
+	view := &groupView{image: image, offsetsRetentionMs: longestOffsetsRetentionMs(image)}
 	view.TopicsVersion = max(image.Offset(), 1)
 	c.readAll(view)
 	c.store(view)
@@ -77,6 +79,9 @@ func (c *Groups) Publish(delta *metadata.Delta, image *metadata.Image) {
 		view.AccessVersion++
 	} else if names := changedTopics(delta); names != nil {
 		view.NoteTopicChanges(version, names)
+	}
+	if changesBrokers(delta) {
+		view.offsetsRetentionMs = longestOffsetsRetentionMs(image)
 	}
 	if ChangesTrash(delta) {
 		view.TrashVersion++

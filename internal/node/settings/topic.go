@@ -71,6 +71,7 @@ func Topic(broker *config.Values, overrides map[string]string) (replica.TopicCon
 	id := broker.Int32("node.id")
 	return replica.TopicConfig{
 		Log: c, MinInSyncReplicas: v.Int("min.insync.replicas"),
+		SyncsOnlyCopy:     v.Source("flush.messages") == config.SourceDefault,
 		NoDownConversion:  !v.Bool("message.downconversion.enable"),
 		Restoring:         v.String(metadata.RestoreKey) != "",
 		TierTimeout:       v.Millis(config.RecoveryTimeoutKey),

@@ -51,3 +51,23 @@ func TestTheTopicsOfCoordinatorsAreNeverTiered(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyCopyIsSyncedUnlessFlushMessagesIsSetOrTheDataIsTemporary(t *testing.T) {
+	const never = "9223372036854775807"
+	for name, c := range map[string]struct {
+		broker, topic   pairs
+		temporary, want bool
+	}{
+		"defaults":          {want: true},
+		"flush.ms":          {topic: pairs{"flush.ms": "1000"}, want: true},
+		"set on the topic":  {topic: pairs{"flush.messages": never}},
+		"set on the broker": {broker: pairs{"log.flush.interval.messages": "1000"}},
+		"temporary data":    {temporary: true},
+	} {
+		p := dynamicWith(t, c.broker)
+		p.TemporaryData = c.temporary
+		if got, err := p.TopicConfig("t", c.topic); err != nil || got.SyncsOnlyCopy != c.want {
+			t.Errorf("%s: got %v and %v, want %v", name, got.SyncsOnlyCopy, err, c.want)
+		}
+	}
+}

@@ -44,9 +44,8 @@ type flusher struct {
 	removal atomic.Pointer[chan struct{}] // removal is set while retention deletes unsynced segments.
 
 	onFlushed atomic.Pointer[func()] // onFlushed is the callback of OnFlushed, or nil.
-	// pending is the offset up to which the log must be flushed in the background. It is the end
-	// offset of the last append that did not wait for its flush ([AppendInfo.Pending]). mu guards
-	// it.
+	// pending is the offset up to which the log must be flushed in the background, for appends that
+	// did not wait ([AppendInfo.Pending]) or for FlushInBackground. mu guards it.
 	pending  int64
 	flushing bool // flushing is true while flushPending runs.
 	gathering
@@ -167,13 +166,33 @@ func (l *Log) flushSoon(upTo int64) error {
 	f := &l.flush
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	l.addPending(upTo)
+	return f.err
+}
+
+// FlushInBackground makes the records below upTo durable, and then calls the function of OnFlushed,
+// which must be set. It does not block, and does nothing if that flush was already asked for.
+func (l *Log) FlushInBackground(upTo int64) {
+	f := &l.flush
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	// A flush could never reach an offset beyond the end. A truncation lowers the end first, and
+	// then f.pending under f.mu, so it is safe to run at any time.
+	upTo = min(upTo, l.EndOffset())
+	if upTo > f.pending {
+		l.addPending(upTo)
+	}
+}
+
+// addPending adds the records below upTo to the background flush. flusher.mu is held.
+func (l *Log) addPending(upTo int64) {
+	f := &l.flush
 	f.pending = max(f.pending, upTo)
 	f.arrive()
 	if !f.flushing && f.err == nil {
 		f.flushing = true
 		go l.flushPending()
 	}
-	return f.err
 }
 
 func (l *Log) flushPending() {
@@ -221,16 +240,16 @@ func (l *Log) flushAcknowledged(upTo int64) error {
 	return logio.RetryBriefly(func() error { return l.Flush(upTo) })
 }
 
-// FlushPending waits until all appends that returned with [AppendInfo.Pending] are durable, or
-// until the log fails. The caller must prevent new appends meanwhile. FlushPending does not wait
-// for the OnFlushed callback.
+// FlushPending waits until all appends that returned with [AppendInfo.Pending] are visible, or
+// until the log fails. The caller must prevent new appends meanwhile. FlushPending waits neither
+// for the OnFlushed callback nor for FlushInBackground, whose records are visible already.
 func (l *Log) FlushPending() {
 	f := &l.flush
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	// flushPending ends only when all pending appends are durable. A truncation may lower the
-	// synced offset afterwards and then fail, and nothing would raise that offset again.
-	for f.err == nil && f.flushing && f.synced.Load() < f.pending {
+	// end offset afterwards and then fail, and nothing would raise that offset again.
+	for f.err == nil && f.flushing && l.EndOffset() < f.pending {
 		f.cond.Wait()
 	}
 }

@@ -315,6 +315,10 @@ func (l *Log) Segments() int { return len(*l.segments.Load()) }
 // RecoveryPoint returns the offset below which everything is on disk.
 func (l *Log) RecoveryPoint() int64 { return l.flush.point.Load() }
 
+// SyncedEnd returns the offset below which the records survive a power failure. Unlike
+// RecoveryPoint, it also advances while a full disk keeps the leader epochs from being saved.
+func (l *Log) SyncedEnd() int64 { return l.flush.synced.Load() }
+
 // Producers returns the state of all known producers, sorted by id.
 func (l *Log) Producers() []producer.State {
 	l.mu.Lock()

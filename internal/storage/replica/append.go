@@ -20,8 +20,8 @@ type Appended struct {
 	log.AppendInfo
 	LeaderEpoch int32
 	// Committed is set if the records are already committed with enough in-sync replicas, so that
-	// the caller need not call [Partition.AwaitCommit]. With a single replica it is always set,
-	// unless the records wait for an fsync.
+	// the caller need not call [Partition.AwaitCommit]. With a single replica it is set unless
+	// the records wait for an fsync.
 	Committed bool
 }
 
@@ -146,7 +146,7 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 	if err == nil {
 		err = a.checkWritable(ld)
 	}
-	if err == nil && acks == AcksAll && !ld.hasMinISR() {
+	if err == nil && acks == AcksAll && !ld.beginAcksAll() {
 		err = p.errorf(ErrNotEnoughReplicas)
 	}
 	if err != nil {
@@ -156,7 +156,14 @@ func (p *Partition) append(acks int16, epoch int32, a appendArgs) (Appended, err
 	info, err := a.to(ld)
 	p.roleMu.RUnlock()
 	if err != nil {
+		if acks == AcksAll {
+			ld.endAcksAll(0)
+			ld.advance()
+		}
 		return Appended{AppendInfo: info, LeaderEpoch: ld.epoch}, err
+	}
+	if acks == AcksAll {
+		ld.endAcksAll(info.LastOffset + 1)
 	}
 	p.traffic.countAppend(&a, &info)
 	return Appended{info, ld.epoch, ld.appended(info.LastOffset + 1)}, nil

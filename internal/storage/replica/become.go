@@ -169,7 +169,7 @@ func (p *Partition) lockRole() {
 
 // flushed is called after the log has synced more records to disk. With flush.messages, the log
 // end offset advances at the sync and not at the append. So the leader reacts as if the records had
-// just been appended, and a follower confirms them.
+// just been appended, and a follower confirms them. A leader with the only copy commits them.
 func (p *Partition) flushed() {
 	switch r := p.role.Load(); {
 	case r.leader != nil:

@@ -110,7 +110,7 @@ func (m *Manager) fallbackConfig(t *topic) TopicConfig {
 	}
 	c, err := m.o.TopicConfig(t.name, nil)
 	if err != nil {
-		return TopicConfig{Log: log.DefaultConfig(), MinInSyncReplicas: 1}
+		return TopicConfig{Log: log.DefaultConfig(), MinInSyncReplicas: 1, SyncsOnlyCopy: !m.o.Inline}
 	}
 	return c
 }

@@ -12,6 +12,7 @@
 //
 //   - Every replica that the controller may elect cleanly contains all records below the high
 //     watermark.
+//   - A committed record of acks=all is on two brokers, or on this broker's disk (only_copy.go).
 //   - No append or truncation of one role happens after the next role has begun.
 //   - A missing log is replaced by an empty one only if a leader on another broker can refill it,
 //     or after an unclean election.

@@ -53,6 +53,7 @@ type leader struct {
 	proposed   *proposal
 	remote     map[int32]*remoteReplica
 	departures departures
+	onlyCopy   onlyCopy
 	acks       ackQueue
 	// deletions holds the DeleteRecords requests that wait for the followers to raise their log
 	// starts.
@@ -105,6 +106,7 @@ func newLeader(p *Partition, l *log.Log, m *metadata.Partition) *leader {
 		epoch:          m.LeaderEpoch,
 		start:          l.EndOffset(),
 		seenEnd:        l.EndOffset(),
+		onlyCopy:       onlyCopy{end: l.EndOffset()},
 		partitionEpoch: -1,
 		remote:         make(map[int32]*remoteReplica),
 	}
@@ -231,7 +233,7 @@ func (ld *leader) settle(now time.Time, todo *effects) {
 	}
 	ld.startLagTimers(now)
 	ld.reportProgress(now, todo)
-	if hw := ld.nextHighWatermark(now); hw >= 0 && ld.log.Load().SetHighWatermark(hw) {
+	if hw := ld.syncOnlyCopy(ld.nextHighWatermark(now)); hw >= 0 && ld.log.Load().SetHighWatermark(hw) {
 		todo.moved = true
 	}
 	if ld.flushes.len() > 0 {

@@ -24,6 +24,9 @@ import (
 type TopicConfig struct {
 	Log               *log.Config
 	MinInSyncReplicas int // min.insync.replicas
+	// SyncsOnlyCopy makes acks=all wait for a sync while the leader is alone in the ISR. The
+	// sync runs in the background, so an Inline Manager cannot do that.
+	SyncsOnlyCopy bool
 
 	LeaderThrottled, FollowerThrottled Throttled
 

@@ -63,6 +63,7 @@ func openFixtureOn(t testing.TB, disk vfs.FS, dir, cluster string) *fixture {
 			if v, ok := overrides["max.message.bytes"]; ok {
 				fmt.Sscan(v, &c.Log.MaxMessageBytes)
 			}
+			c.SyncsOnlyCopy = overrides["syncs.only.copy"] == "true"
 			if v, ok := overrides["flush.messages"]; ok {
 				fmt.Sscan(v, &c.Log.FlushMessages)
 			}

@@ -69,10 +69,13 @@ func (w *world) applicationSettings() map[string]string {
 	}
 }
 
-// startApplication starts the application, and returns when its first transaction is committed. Its
-// topics sync every record, so even a power failure must lose nothing.
-func (w *world) startApplication(random *rand.Rand) {
-	durable := map[string]string{"flush.messages": "1", "min.insync.replicas": strconv.Itoa(w.minISR())}
+// startApplication starts the application, and returns when its first transaction is committed. With
+// syncsAll its topics sync every record, so even a power failure of all brokers must lose nothing.
+func (w *world) startApplication(random *rand.Rand, syncsAll bool) {
+	durable := map[string]string{"min.insync.replicas": strconv.Itoa(w.minISR())}
+	if syncsAll {
+		durable["flush.messages"] = "1"
+	}
 	t := &topic{name: "results", minISR: w.minISR(), settings: durable}
 	t.replicas = [][]int32{nodeIDs(w.brokers()), nodeIDs(w.brokers())}
 	slices.Reverse(t.replicas[1])

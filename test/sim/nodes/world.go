@@ -197,7 +197,7 @@ func (w *world) playMistakes(seed uint64, result *Result) {
 	}
 	w.setUp()
 	if hasApplication {
-		w.startApplication(clients)
+		w.startApplication(clients, true)
 	}
 	w.goroutines.Go(func() { w.newProducer("b").keepWriting(w.failed, rand.New(rand.NewPCG(seed, 2))) })
 	w.make(first, result)
