@@ -6,16 +6,17 @@ import (
 	"sync/atomic"
 )
 
-// The log start offset rises in memory, without any I/O. It reaches the disk later, and without
-// Log.mu, so that neither a request nor an append waits for a sync:
+// The log start offset rises in memory, without any I/O. It is then saved at once, but in the
+// background and without Log.mu, so that no append waits for a sync. Whoever confirms the new offset
+// to a client first waits with AfterStartSaved.
 //
-//   - Without tiered storage, the offset is durable with the next log-start-offset-checkpoint, as
-//     in Apache Kafka. Open accepts that entry only if leader-epoch-checkpoint agrees (see
-//     startAfter). So SaveStart writes the epochs before each periodic checkpoint, and a checkpoint
-//     never shows more than the saved epochs do (see checkpointedStart).
+//   - Without tiered storage, log-start-offset-checkpoint has the offset, as in Apache Kafka. Open
+//     accepts that entry only if leader-epoch-checkpoint agrees (see startAfter). So SaveStart
+//     writes the epochs before the checkpoint, and a checkpoint never shows more than the saved
+//     epochs do (see checkpointedStart).
 //   - With tiered storage, the file gregor-remote-part has the offset, and the remote segments
-//     below it are about to be deleted. So SaveStart runs at once, in the background. Whoever
-//     confirms the new offset to another node first waits with AfterStartSaved.
+//     below it are about to be deleted. So a follower waits too, before it confirms the offset to
+//     its leader.
 //
 // Retention raises the offset too, and saves these files itself before it deletes a segment.
 
@@ -23,6 +24,8 @@ import (
 type startSaver struct {
 	// changes counts the changes that need a SaveStart, and saved counts those that have had one.
 	changes, saved atomic.Int64
+	// durable counts the changes that saveForWaiters has completed, with the checkpoint.
+	durable atomic.Int64
 
 	mu      sync.Mutex    // mu guards the fields below. No other lock is taken while it is held.
 	running bool          // running is true while saveForWaiters runs or is scheduled.
@@ -84,7 +87,7 @@ func (l *Log) SetStartOffset(offset int64) error {
 	return l.SaveStart()
 }
 
-// changeStart calls change with mu held. With tiered storage, it then begins to save the start.
+// changeStart calls change with mu held, and then begins to save the start.
 func (l *Log) changeStart(change func() error) error {
 	l.mu.Lock()
 	err := l.usable()
@@ -106,12 +109,12 @@ func (l *Log) raiseStart(offset int64) {
 	}
 }
 
-// AfterStartSaved calls done when the current log start offset may be confirmed to a client.
-// Without tiered storage that is at once. With tiered storage, done may be called on another
-// goroutine, and is not called if the log directory is closed first.
+// AfterStartSaved calls done when the current log start offset survives a crash. done may be called
+// on another goroutine, and is not called if the log directory is closed first. A full disk is no
+// error, because deleting records is the way to free it.
 func (l *Log) AfterStartSaved(done func(error)) {
 	s := &l.saver
-	if !l.remote.possible.Load() || !s.isDue() {
+	if s.durable.Load() == s.changes.Load() {
 		done(l.Err())
 		return
 	}
@@ -129,7 +132,7 @@ func (l *Log) AfterStartSaved(done func(error)) {
 	}
 }
 
-// saveForWaiters calls SaveStart until no callback of AfterStartSaved is left.
+// saveForWaiters saves the start offset until no callback of AfterStartSaved is left.
 func (l *Log) saveForWaiters() {
 	s := &l.saver
 	for {
@@ -141,7 +144,14 @@ func (l *Log) saveForWaiters() {
 		if len(waiters) == 0 {
 			return
 		}
+		changes := s.changes.Load()
 		err := l.SaveStart()
+		if err == nil && !l.remote.possible.Load() && l.o.CheckpointStarts != nil {
+			err = l.o.CheckpointStarts()
+		}
+		if err == nil {
+			s.durable.Store(changes)
+		}
 		for _, done := range waiters {
 			done(err)
 		}
@@ -151,7 +161,7 @@ func (l *Log) saveForWaiters() {
 // SavingStart reports whether the start offset of a log with tiered storage is being saved in the
 // background. A follower must not confirm the offset to its leader meanwhile.
 func (l *Log) SavingStart() bool {
-	if !l.saver.isDue() {
+	if !l.saver.isDue() || !l.remote.possible.Load() {
 		return false
 	}
 	l.saver.mu.Lock()

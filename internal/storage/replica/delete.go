@@ -10,8 +10,8 @@ import (
 // DeleteRecords raises the log start offset to the given offset, or to the high watermark if that
 // is -1. It calls the callback once with the low watermark, which is the lowest log start of the
 // live replicas. The call comes when the low watermark has reached the offset, or with
-// context.DeadlineExceeded after the timeout. DeleteRecords itself waits for no sync, so that one
-// request can handle many partitions.
+// context.DeadlineExceeded after the timeout, and not before this broker has saved the offset.
+// DeleteRecords itself waits for no sync, so that one request can handle many partitions.
 func (p *Partition) DeleteRecords(before int64, timeout time.Duration, done func(lowWatermark int64, err error)) {
 	ld, err := p.leaderIn(NoEpoch)
 	if err == nil {

@@ -41,6 +41,8 @@ type Options struct {
 	// it is missing, so that the caller can format and use it before Open. Other missing
 	// directories are created by Open.
 	MetadataDir string
+	// LeaveOffline has the entries of Paths that must not be used, each with the reason.
+	LeaveOffline map[string]error
 
 	// Config holds the broker's default log settings. A log uses them until its topic's settings
 	// are known; see log.Config.Provisional.
@@ -238,7 +240,7 @@ type logDir struct {
 	late *logio.LateSync // replaces many fsyncs with one sync of the whole disk; nil if unsupported
 
 	// These share the writes of all checkpoints, of all even if unchanged, and of the cleaner's.
-	allWrites, rewrites, cleanerWrites sharedWrite
+	allWrites, rewrites, cleanerWrites, startWrites sharedWrite
 
 	// checkpoints guards the field below, and [logState.checkpointed] of each log in this
 	// directory.

@@ -40,6 +40,8 @@ func (d *Dirs) callbacksOf(dir *logDir) log.Options {
 		Damaged:       d.noteDamaged,
 		FoundLoss:     func() { dir.lastRunFile.setSince(-1) },
 		EpochsOverdue: func(change int) { d.countOverdueEpochs(dir, change) },
+
+		CheckpointStarts: func() error { return d.checkpointStarts(dir) },
 		Failed: func(l *log.Log, err error) {
 			if d.failsDir(dir, err) {
 				d.fail(dir, err)

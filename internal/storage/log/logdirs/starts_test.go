@@ -8,7 +8,7 @@ import (
 	"gregor/internal/storage/log/logfile"
 )
 
-// withRaisedStart returns a flushed log of three records, whose start has risen to 2 in memory.
+// withRaisedStart returns a flushed log of three records, whose start has risen to 2.
 func withRaisedStart(f *dirsFixture, d *Dirs) *log.Log {
 	l := f.committed(d, "/a", 0, "a", "b", "c")
 	f.must(l.Flush(3))
@@ -17,17 +17,18 @@ func withRaisedStart(f *dirsFixture, d *Dirs) *log.Log {
 	return l
 }
 
-func TestRaisedStartIsConfirmedWithoutASync(t *testing.T) {
-	f := newSteppedFixture(t)
-	hook := f.refusing()
-	l := withRaisedStart(f, f.open())
-	syncs := countSyncs(hook)
-	_, err := l.RaiseStart(3)
-	f.must(err)
-	confirmed := false
-	l.AfterStartSaved(func(err error) { confirmed = err == nil })
-	if !confirmed || syncs.Load() > 0 {
-		t.Errorf("confirmed is %v after %d syncs, want true after none", confirmed, syncs.Load())
+func TestConfirmedStartSurvivesAPowerFailure(t *testing.T) {
+	f := newDirsFixture(t)
+	d := f.open()
+	defer crash(d)
+	confirmed := make(chan error, 1)
+	withRaisedStart(f, d).AfterStartSaved(func(err error) { confirmed <- err })
+	f.must(<-confirmed)
+	f.powerFails()
+	after := f.open()
+	defer crash(after)
+	if start := after.Get("t", 0).StartOffset(); start != 2 {
+		t.Errorf("the log starts at %d, want 2", start)
 	}
 }
 
@@ -71,9 +72,20 @@ func TestRaisedStartStaysWhenTheLogIsOpenedAgain(t *testing.T) {
 
 // Open would warn of a damaged checkpoint if it were ahead of the leader epochs.
 func TestCheckpointShowsOnlyASavedStart(t *testing.T) {
-	f := newSteppedFixture(t)
-	l := withRaisedStart(f, f.open())
+	f := newDirsFixture(t)
+	hook := f.refusing()
+	d := f.open()
+	defer crash(d)
+	l := f.committed(d, "/a", 0, "a", "b", "c")
+	f.must(l.Flush(3))
+	held, release, _ := holdFirstSync(hook, "t-0/leader-epoch-checkpoint")
+	f.must(l.FollowStart(2))
+	<-held
+	if l.SavingStart() {
+		t.Error("a follower without tiered storage would pause")
+	}
 	before := l.Maintenance().CheckpointOffset(logfile.LogStartCheckpoint)
+	release()
 	f.must(l.SaveStart())
 	if after := l.Maintenance().CheckpointOffset(logfile.LogStartCheckpoint); before > 0 || after != 2 {
 		t.Errorf("the checkpoint gets %d before the save and %d after it, want no more than 0, and 2", before, after)
