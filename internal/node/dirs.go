@@ -67,6 +67,7 @@ func (n *Node) lockDirs(v *config.Values) error {
 		FS:                      vfs.Without(n.hooks.disk(vfs.Timed{Synced: n.storage.syncs.Add}), n.storage.leftOut),
 		Paths:                   v.LogDirs(),
 		MetadataDir:             metadataDir,
+		LeaveOffline:            n.member.ID().UnmountedDirs(),
 		ClusterID:               n.ClusterID(),
 		NodeID:                  n.NodeID(),
 		ZooKeeper:               v.OnZooKeeper(),

@@ -107,7 +107,7 @@ func TestReplaceDiskPage(t *testing.T) {
 	p.Run("--under-replicated-partitions")
 
 	stop.Again().Exits(0)
-	p.Sh("rm -r /disk1 && mkdir -p /disk1/kafka /disk3")
+	p.Sh("rm -r /disk1 && mkdir -p /disk1/kafka /disk3 && touch /disk1/kafka/.gregor_new_disk")
 	start.Again().Exits(0)
 	awaitInSync(p.Site, 9093)
 

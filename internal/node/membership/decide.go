@@ -18,7 +18,8 @@ import (
 // is late. For each of them, either a Wait row delays the start until the other node has been
 // asked, or casesAfterStart repeats the check.
 var cases = []startCase{
-	// These rows check the directories and the settings. See decide_disks.go and decide_anew.go.
+	// These rows check the directories and the settings. See decide_disks.go, decide_anew.go and
+	// decide_unmounted.go.
 	{"the metadata directory, or every log directory, cannot be read", Refuse, neededDirectoryUnreadable},
 	{"switched between ZooKeeper and controllers", Refuse, otherKindOfCluster},
 	{"a directory of another cluster", Refuse, directoryOfOtherCluster},
@@ -33,6 +34,7 @@ var cases = []startCase{
 	{"the only voter has lost its cluster id", Refuse, onlyVoterWithoutClusterID},
 	{"a new cluster beside an unreadable directory", Refuse, foundingBesideUnreadable},
 	{"a cluster that was begun beside an older one", Refuse, begunBesideOlderCluster},
+	{"the disk of the metadata directory, or of every log directory, may not be mounted", Refuse, neededDiskUnmounted},
 	{"a metadata log that is not used", Serve, unusedMetadataLog},
 	{"meta.properties is missing beside data", Serve, missingMetaProperties},
 	{"the node state is damaged", Serve, damagedNodeState},

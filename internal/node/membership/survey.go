@@ -39,6 +39,7 @@ type Directory struct {
 	CleanStop      bool  // the directory has the clean shutdown marker
 	CleanStopEpoch int64 // the broker epoch in the clean shutdown marker; 0 or less if absent
 	LockedBy       int   // the process id in the lock file, or 0
+	ConfirmedNew   bool  // the operator has created logfile.NewDiskFile
 }
 
 // SurveyDisks reads the directories of a node. It takes no lock, and creates and changes nothing.
@@ -112,6 +113,7 @@ func (d *Directory) readFiles(fsys vfs.FS) (err error) {
 	d.State, d.StateErr = ReadNodeState(fsys, d.Path)
 	d.Topics = topicsIn(fsys, d.Path, entries)
 	d.LockedBy = vfs.ReadOwner(fsys, logfile.LockPath(d.Path)).PID
+	d.ConfirmedNew = slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == logfile.NewDiskFile })
 	d.CleanStopEpoch, d.CleanStop, err = logfile.ReadCleanShutdown(fsys, d.Path)
 	return err
 }

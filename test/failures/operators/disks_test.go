@@ -75,6 +75,49 @@ func TestDataDiskIsMissing(t *testing.T) {
 	}
 }
 
+// While a disk is not mounted, no new partition goes below its mount point, where mounting would hide
+// it. The printed command makes the broker use the directory as a new disk.
+func TestEmptyDirectoryIsUsedOnlyIfItIsConfirmedAsNew(t *testing.T) {
+	t.Parallel()
+	n, _, second := singleWithTwoDisks(t)
+	stop(n)
+	mount := unmount(t, second)
+	up(n)
+	stop(n)
+	up(n)
+	orders := createTopic(t, n, "orders", "1,1,1,1")
+	stop(n)
+	mount()
+	up(n)
+	orders.expectWorking(n)
+
+	stop(n)
+	unmount(t, second)
+	up(n)
+	confirmNewDisk(n)
+	up(n)
+	createTopic(t, n, "payments", "1,1,1,1")
+	if len(partitionsIn(t, second, "payments")) == 0 {
+		t.Error("the new disk has got no partition")
+	}
+}
+
+// The node cannot run without the directory of its metadata log, so it refuses to start.
+func TestBrokerWithEmptyFirstDirectoryStartsOnlyIfItIsConfirmedAsNew(t *testing.T) {
+	t.Parallel()
+	nodes := newNodes(t, 2)
+	c, b := nodes[0], nodes[1]
+	c.configure(controller, voters(c))
+	b.configure(broker, voters(c), logDirs(b.dataDir(), b.path("second")))
+	up(c, b)
+	stop(b)
+	unmount(t, b.dataDir())
+	b.expectRefusal([]string{b.dataDir(), b.path("second")}, `is empty, but had data`, `mount its disk`)
+	confirmNewDisk(b)
+	up(b)
+	createTopic(t, b, "orders", "2,2").expectWorking(b)
+}
+
 // A broker starts with one disk unmounted. The disk is mounted while the broker waits for the
 // controller. The broker's view of its directories is then outdated, so it must exit without
 // modifying that disk.
@@ -165,5 +208,15 @@ func TestTopicWithTheLongestNameIsMoved(t *testing.T) {
 		others.expectWorking(n)
 		stop(n)
 		up(n)
+	}
+}
+
+// confirmNewDisk stops a node, and runs the command that it has printed for an empty directory.
+func confirmNewDisk(n *node) {
+	n.t.Helper()
+	stop(n)
+	command := regexp.MustCompile(`mkdir -p .*\.gregor_new_disk`).FindString(n.process.Out.String())
+	if out, err := kit.Shell(n.t, command).CombinedOutput(); command == "" || err != nil {
+		n.t.Fatalf("the printed command %q fails: %v: %s", command, err, out)
 	}
 }

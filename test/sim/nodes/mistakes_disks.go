@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"gregor/internal/storage/log/logfile"
 )
 
 // shelf is where a machine keeps the disks that are not mounted.
@@ -50,7 +52,8 @@ func (w *world) brokersWithTwoDisks() []*machine {
 	return w.machinesThat(func(m *machine) bool { return m.isBroker() && len(m.logDirs()) > 1 })
 }
 
-// erase removes files or directories of a machine for good.
+// erase removes files or directories of a machine for good. A whole log directory stands for a disk,
+// so the operator confirms that it is new if the machine keeps another one.
 func (w *world) erase(m *machine, names ...string) {
 	w.logf("erase %v at %v", names, m)
 	w.noteAltered(m)
@@ -59,6 +62,12 @@ func (w *world) erase(m *machine, names ...string) {
 			remove(m.disk, name)
 		}
 	})
+	keepsADisk := slices.ContainsFunc(m.allDirs(), func(dir string) bool { return !slices.Contains(names, dir) })
+	for _, name := range names {
+		if keepsADisk && m.isBroker() && slices.Contains(m.logDirs(), name) {
+			writeTree(m.disk, name, tree{logfile.NewDiskFile: {}})
+		}
+	}
 }
 
 // restore replaces a directory by a copy.

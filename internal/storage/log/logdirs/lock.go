@@ -60,7 +60,11 @@ func (d *Dirs) lockDirs() error {
 		if slices.ContainsFunc(d.dirs, func(o *logDir) bool { return samePath(o.path, path) }) {
 			return fmt.Errorf("%w: log.dirs names %s twice", logfile.ErrInconsistent, path)
 		}
-		d.dirs = append(d.dirs, &logDir{path: path, fs: d.fs, written: noneWritten})
+		dir := &logDir{path: path, fs: d.fs, written: noneWritten}
+		d.dirs = append(d.dirs, dir)
+		if reason := d.o.LeaveOffline[path]; reason != nil {
+			d.leaveOffline(dir, reason)
+		}
 	}
 	return d.takeDirs(d.hasMetadataLog)
 }

@@ -48,6 +48,7 @@ const (
 	RunFileName     = ".gregor_run"             // lists the partitions in this log directory
 	NewIDsFile      = ".gregor_new_ids"         // holds the topic ids of logs that were never flushed
 	DirMissingFile  = ".gregor_dir_missing"     // marks that a whole log directory may have been lost
+	NewDiskFile     = ".gregor_new_disk"        // the operator's confirmation that an empty directory replaces a lost one
 	UnconfirmedFile = ".gregor_unconfirmed"     // marks that a checkpointed high watermark may be too low
 	SegmentListFile = ".gregor_segments"        // lists the segments at the last clean stop
 	HoleFile        = "gregor-removed-segments" // lists the missing segments of a partition
