@@ -246,7 +246,10 @@ func replicaOperations() []operation {
 			name: "add replicas", run: (*syncWorld).addReplicas,
 			wait: added, after: nodeState, bystander: limit{fixed: topicIDSyncs}, why: whyAdded,
 		},
-		{name: "delete records", run: (*syncWorld).deleteRecords, why: "none: the next checkpoint saves the log starts"},
+		{
+			name: "delete records", run: (*syncWorld).deleteRecords, wait: limit{fixed: 2, each: 6}, after: limit{fixed: 2},
+			why: "the leader epochs, side by side; the logs share up to two writes of the checkpoint",
+		},
 		{
 			name: "add replicas that do not start at 0", prepare: inOrder((*syncWorld).produce, (*syncWorld).removeReplicas),
 			run: (*syncWorld).addReplicas, wait: added, after: nodeState, bystander: limit{fixed: topicIDSyncs}, why: whyAdded,
@@ -274,8 +277,8 @@ func restartOperations() []operation {
 		{name: "start", run: (*syncWorld).startSecond, wait: limit{fixed: startSyncs}, after: nodeState, why: "none for a log"},
 		{
 			name: "roll after a start", run: (*syncWorld).produceLater,
-			wait: limit{fixed: 2, each: 1}, after: limit{fixed: 2 * rolledSyncs, each: rolledSyncs + 4},
-			why: "the first roll on the broker that has not stopped; none on the other, whose stop has sealed the segments",
+			wait: preparedSeals, after: limit{fixed: 2 * rolledSyncs, each: rolledSyncs + 4},
+			why: "the seals on the broker that has synced its only copies, side by side; none on the other, whose stop has sealed them",
 		},
 		{
 			name: "start after a kill", prepare: inOrder((*syncWorld).produce, (*syncWorld).killSecond), run: (*syncWorld).startSecond,
@@ -382,8 +385,7 @@ func compactionOperations() []operation {
 func checkpointOperations() []operation {
 	return []operation{{
 		name: "periodic checkpoints", prepare: inOrder(filled(), (*syncWorld).produce, (*syncWorld).deleteRecords),
-		run: pause(20 * time.Second), wait: limit{fixed: checkpointSyncs + 1, each: 2},
-		why: "the checkpoint files, and the leader epochs of each log whose start has moved, side by side",
+		run: pause(20 * time.Second), wait: limit{fixed: checkpointSyncs + 1}, why: "the checkpoint files",
 	}}
 }
 
