@@ -47,17 +47,19 @@ func OnNewTopics(c *Caller, r kmsg.Request) (kmsg.Response, func(kmsg.Response))
 			out := kmsg.NewCreateTopicsResponseTopic()
 			out.Topic = t.Topic
 			out.ErrorCode = kerr.ClusterAuthorizationFailed.Code
-			out.ErrorMessage = new("Restoring a topic needs Alter on the cluster.")
+			out.ErrorMessage = new("Restoring a topic, or setting " + metadata.RemoteNameKey + ", needs Alter on the cluster.")
 			r.Topics = append(r.Topics, out)
 		}
 	}
 }
 
 // IsRestore reports whether t restores an earlier topic, from the trash or from remote storage. The
-// new topic gets the id, and with it the records, of the earlier topic.
+// new topic gets the id, and with it the records, of the earlier topic. Another name in the remote
+// store counts too, because a later restore may take the topic for the one with that name. The
+// controller refuses both settings for a topic that exists.
 func IsRestore(t *kmsg.CreateTopicsRequestTopic) bool {
 	return isFromTrash(t) || slices.ContainsFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool {
-		return c.Name == metadata.RestoreKey
+		return c.Name == metadata.RestoreKey || c.Name == metadata.RemoteNameKey
 	})
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestOnlyWhoMayAlterTheClusterChoosesTheIDOfANewTopic(t *testing.T) {
-	for op, want := range map[kmsg.ACLOperation]int{toDescribe: 1, toAlter: 2} {
+func TestOnlyWhoMayAlterTheClusterChoosesTheIDOrTheRemoteNameOfANewTopic(t *testing.T) {
+	for op, want := range map[kmsg.ACLOperation]int{toDescribe: 1, toAlter: 3} {
 		delta := metadata.NewDelta(metadata.NewImage("cluster"))
 		for _, granted := range []kmsg.ACLOperation{toCreate, op} {
 			err := delta.Apply(&metadata.AccessControlEntryRecord{
@@ -27,12 +27,13 @@ func TestOnlyWhoMayAlterTheClusterChoosesTheIDOfANewTopic(t *testing.T) {
 		authorizer.Publish(delta, delta.Image(0, 0))
 		req := &kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{
 			{Topic: "restored", Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: metadata.RestoreKey}}},
+			{Topic: "renamed", Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: metadata.RemoteNameKey}}},
 			{Topic: "new"},
 		}}
 		_, finish := OnNewTopics(&Caller{Node: silentNode{}, Authorizer: authorizer, Client: acl.Client{Principal: "User:ann"}}, req)
 		resp := &kmsg.CreateTopicsResponse{}
 		finish(resp)
-		if len(req.Topics) != want || len(resp.Topics) != 2-want {
+		if len(req.Topics) != want || len(resp.Topics) != 3-want {
 			t.Errorf("with Create and %v, %d topics pass and %d are refused; want %d to pass", op, len(req.Topics), len(resp.Topics), want)
 		}
 	}
