@@ -28,7 +28,7 @@ type options struct {
 	connection *client.Connection
 
 	config, override, from, prefer, withStrays, stopRetention, stopCompaction *tool.Flag
-	export, removeSetAside                                                    *tool.Flag
+	confirmRetention, export, removeSetAside                                  *tool.Flag
 	topic, partition                                                          *tool.Flag
 	execute                                                                   *tool.Flag
 }
@@ -68,14 +68,11 @@ func build(flags *tool.Flags) tool.Action {
 	o.withStrays = o.Switch("with-stray-logs",
 		"Also bring back stray logs: partitions that brokers have set aside because the metadata did not name them, for "+
 			"example after an earlier recovery.")
-	o.stopRetention = o.Switch("stop-retention",
-		"Set retention.ms=-1 and retention.bytes=-1 for all topics except the internal ones. Use this if the copy of the "+
-			"metadata is old and a topic's retention may have been raised since, because the old value would delete records. "+
-			"The plan lists the former values. The topics grow until you set the right ones.")
-	o.stopCompaction = o.Switch("stop-compaction",
-		"Set an endless min.compaction.lag.ms and max.compaction.lag.ms for all topics that may be compacted, except the "+
-			"internal ones. Use this if the copy of the metadata is old and a topic's compaction may have been turned off "+
-			"since.")
+	o.confirmRetention = o.Switch("confirm-retention",
+		"Let topics delete and compact records by the settings in the copy of the metadata, although that copy may be old. "+
+			"Without this option, retention and compaction then stay off until you set them again.")
+	o.stopRetention = o.Switch("stop-retention", "Turn off the retention of topics even if the copy seems current.")
+	o.stopCompaction = o.Switch("stop-compaction", "Turn off the compaction of topics even if the copy seems current.")
 	o.export = o.String("export", "file",
 		"Write what this stopped node knows of the metadata and its partitions to a new file, for --from on another "+
 			"machine. It changes nothing else. The file contains the users' credentials, so keep it private.")
@@ -107,6 +104,7 @@ func (o *options) check() error {
 	for _, excluded := range [][]*tool.Flag{
 		{bootstrap, o.override, o.from, o.prefer, o.withStrays, o.stopRetention, o.stopCompaction, o.export, o.removeSetAside},
 		{o.config, o.connection.Config, o.topic},
+		{o.confirmRetention, bootstrap, o.stopRetention, o.stopCompaction, o.export, o.removeSetAside},
 		{o.export, o.from, o.prefer, o.withStrays, o.stopRetention, o.stopCompaction, o.removeSetAside},
 		{o.removeSetAside, o.from, o.prefer, o.withStrays, o.stopRetention, o.stopCompaction},
 	} {
@@ -143,7 +141,7 @@ func (o *options) run(ctx context.Context, io tool.IO) error {
 func (o *options) node(io tool.IO) (recovery.Options, error) {
 	node := recovery.Options{
 		ConfigFile: o.config.Value(), From: o.from.Values(), Prefer: o.prefer.Value(), WithStrays: o.withStrays.Seen(),
-		StopRetention: o.stopRetention.Seen(), StopCompaction: o.stopCompaction.Seen(),
+		StopRetention: o.stopRetention.Seen(), StopCompaction: o.stopCompaction.Seen(), ConfirmRetention: o.confirmRetention.Seen(),
 	}
 	node.HasOverrides = o.override.Seen()
 	if err := clusterdir.Follow(node.ConfigFile, o.override.Values(), io.Err); err != nil {

@@ -34,10 +34,11 @@ type Options struct {
 	// log, a broker's metadata snapshot in ZooKeeper mode, or the output of Export.
 	From []string
 	// Prefer and the following flags are passed on to [rebuild.Settings].
-	Prefer         string
-	WithStrays     bool
-	StopRetention  bool
-	StopCompaction bool
+	Prefer           string
+	WithStrays       bool
+	StopRetention    bool
+	StopCompaction   bool
+	ConfirmRetention bool
 
 	FS vfs.FS // the default is the operating system's file system
 	// Dial opens raw connections, without TLS or SASL. The default is TCP.
@@ -135,7 +136,7 @@ func (r *recovery) rebuild(first []metadata.Versioned) (*rebuild.Result, error) 
 	result, err := rebuild.Metadata(r.Evidence, rebuild.Settings{
 		ClusterID: r.clusterID, NodeID: r.nodeID, NowMs: r.Now().UnixMilli(), First: first, Internal: r.internal,
 		Authorizer: r.authorizer, AllowEveryone: r.allowEveryone, Prefer: r.Prefer, WithStrays: r.WithStrays,
-		StopRetention: r.StopRetention, StopCompaction: r.StopCompaction,
+		StopRetention: r.StopRetention, StopCompaction: r.StopCompaction, ConfirmRetention: r.ConfirmRetention,
 	})
 	if err != nil {
 		return nil, err

@@ -109,7 +109,7 @@ func TestRecoverFromTheOneVoterOfThreeThatIsLeft(t *testing.T) {
 			crash(nodes[:2]...)
 			loseDisks(nodes[:2]...)
 
-			recoverOn(survivor, nodes, nil, `with node 3 as the only voter`,
+			recoverOn(survivor, nodes, []string{"--confirm-retention"}, `with node 3 as the only voter`,
 				`add voters 1, 2 to the quorum again`, `Not seen: brokers 1, 2`)
 			expectNoRecovery(survivor, `nothing to recover`)
 			launch(survivor)
@@ -186,6 +186,25 @@ func TestRecoverASingleNodeWithoutRolesAndWithoutItsFirstDisk(t *testing.T) {
 		orders.expect(n, left...)
 		stop(n)
 	}
+}
+
+func TestRecoverBringsNoOldRetentionBack(t *testing.T) {
+	t.Parallel()
+	n := newNodes(t, 1)[0]
+	n.set("listeners=PLAINTEXT://"+n.addr, logDirs(n.dataDir()))
+	up(n)
+	createTopic(t, n, "ledger", "1", "retention.ms=123456789")
+	stop(n)
+	metadataLog := filepath.Join(n.dataDir(), "__cluster_metadata-0")
+	old := backUp(t, metadataLog)
+	up(n)
+	kit.MustTool(t, "configs", "--bootstrap-server", n.addr, "--alter", "--topic", "ledger", "--add-config", "retention.ms=987654321")
+	stop(n)
+	putInPlace(t, metadataLog, old)
+
+	recoverOn(n, []*node{n}, nil, `They were 123456789`)
+	up(n)
+	expectTopicSetting(t, n, "ledger", "retention.ms=-1")
 }
 
 // The only controller loses its disk, and bootstraps a new, empty cluster before the operator
@@ -472,7 +491,8 @@ func TestABrokerThatARecoveryOfZooKeeperHasNotSeenKeepsItsTopicsAndTheirSettings
 	stop(brokers...)
 	expectNoRecovery(brokers[1], `may still be needed`, "--remove-set-aside")
 
-	recoverOn(brokers[0], brokers, append(fromDirs(brokers[1]), "--with-stray-logs"), `Add topic late .* with its settings`)
+	recoverOn(brokers[0], brokers, append(fromDirs(brokers[1]), "--with-stray-logs", "--confirm-retention"),
+		`Add topic late .* with its settings`)
 	up(brokers...)
 	late.expectWorking(brokers[1])
 	expectTopicSetting(t, brokers[1], "late", "retention.ms=123456789")

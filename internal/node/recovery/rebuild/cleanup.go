@@ -12,11 +12,9 @@ import (
 )
 
 // Recovered metadata may have outdated topic settings, under which the brokers would delete records
-// as soon as they start. So a recovery can turn off retention and compaction until the operator has
-// checked the settings.
-//
-// The options --stop-retention and --stop-compaction turn them off for all user topics. By default
-// they are turned off only for topics that have deletion protection and rely on a broker default.
+// as soon as they start. So a recovery turns off retention and compaction until the operator has
+// checked the settings. It does so for the user topics whose settings may be outdated, for those
+// that have deletion protection and rely on a broker default, and on request for all.
 
 const (
 	policyKey  = "cleanup.policy"
@@ -45,14 +43,21 @@ func (t *topic) pinInherited(image *metadata.Image) {
 // stopCleanups turns off retention and compaction for the topics whose recovered settings may be
 // outdated, and so might delete too much. It must run after all other changes of settings.
 func (b *builder) stopCleanups() {
-	isAnyStopped := false
+	var isAnyStopped, isAnyOutdated bool
+	isCurrent := b.isCopyCurrent()
 	for _, name := range slices.Sorted(maps.Keys(b.topics)) {
 		t := b.topics[name]
 		if _, internal := b.Internal[name]; !internal {
-			isAnyStopped = b.stopRetention(t) || isAnyStopped
-			isAnyStopped = b.stopCompaction(t) || isAnyStopped
+			mayBeOutdated := !b.ConfirmRetention && (!isCurrent || b.base.TopicByID(t.id) == nil)
+			isStopped := b.stopRetention(t, mayBeOutdated)
+			isStopped = b.stopCompaction(t, mayBeOutdated) || isStopped
+			isAnyStopped = isAnyStopped || isStopped
+			isAnyOutdated = isAnyOutdated || isStopped && mayBeOutdated
 		}
 		b.describePins(t)
+	}
+	if isAnyOutdated {
+		b.change("The sources do not show that these topics had no later settings. If you know it, --confirm-retention leaves them as they were.")
 	}
 	if isAnyStopped {
 		b.change(
@@ -62,9 +67,23 @@ func (b *builder) stopCleanups() {
 	}
 }
 
+// isCopyCurrent reports whether the sources show that no broker has run with later settings than
+// those of the chosen copy.
+func (b *builder) isCopyCurrent() bool {
+	c := b.Chosen
+	if c == nil || c.isDamaged() || len(b.Unseen) > 0 {
+		return false
+	}
+	evidence, _ := b.evidenceOfLater()
+	isSilent := func(d *Directory) bool { return len(d.Replicas) > 0 && c.relationTo(d) == unknown }
+	return evidence == "" && !slices.ContainsFunc(b.Directories, isSilent)
+}
+
+func (c *Copy) isDamaged() bool { return c.HighestOffset > c.Image.Offset()+1 || len(c.Damage) > 0 }
+
 // stopRetention sets the topic's retention.ms and retention.bytes to unlimited if their recovered
 // values may be outdated. It reports whether it changed a setting.
-func (b *builder) stopRetention(t *topic) bool {
+func (b *builder) stopRetention(t *topic, mayBeOutdated bool) bool {
 	_, hasPolicy := t.config[policyKey]
 	// If the topic inherited cleanup.policy from the brokers, its former policy may be unknown now.
 	// It might have been "compact", which ignores retention.ms and retention.bytes. Turn both
@@ -72,7 +91,7 @@ func (b *builder) stopRetention(t *topic) bool {
 	isPolicyInDoubt := t.inherits(policyKey) && !hasPolicy
 	var keys []string
 	for _, key := range []string{"retention.ms", "retention.bytes"} {
-		if b.StopRetention || isPolicyInDoubt || t.inherits(key) && t.mayHavePolicy("delete") {
+		if b.StopRetention || isPolicyInDoubt || (mayBeOutdated || t.inherits(key)) && t.mayHavePolicy("delete") {
 			keys = append(keys, key)
 		}
 	}
@@ -92,8 +111,9 @@ func (b *builder) stopRetention(t *topic) bool {
 //
 // It sets the compaction lag to the maximum. It leaves cleanup.policy alone, because clients such
 // as Kafka Connect refuse topics with the wrong policy.
-func (b *builder) stopCompaction(t *topic) bool {
-	isInDoubt := b.StopCompaction || slices.ContainsFunc([]string{policyKey, minLagKey, maxLagKey, "delete.retention.ms"}, t.inherits)
+func (b *builder) stopCompaction(t *topic, mayBeOutdated bool) bool {
+	isInDoubt := b.StopCompaction || mayBeOutdated ||
+		slices.ContainsFunc([]string{policyKey, minLagKey, maxLagKey, "delete.retention.ms"}, t.inherits)
 	return isInDoubt && t.mayHavePolicy("compact") && b.override(t, []string{minLagKey, maxLagKey}, endlessLag)
 }
 

@@ -1,9 +1,11 @@
 package rebuild
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
+	"gregor/internal/controller/journal"
 	"gregor/internal/metadata"
 )
 
@@ -88,7 +90,7 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := ledgerHistory(c.file, c.own)
-			r := mustRebuild(t, c.options, nil, h.copy("", Replaced))
+			r := mustRebuild(t, c.options, []*Directory{dirOf(2, h.mark())}, h.copy("", Replaced))
 			got := r.Image.Config(metadata.TopicConfig, "ledger")
 			for setting := range strings.FieldsSeq(c.want) {
 				if key, value, _ := strings.Cut(setting, "="); got[key] != value {
@@ -97,6 +99,43 @@ func TestWhichCleanupARecoveryStops(t *testing.T) {
 			}
 			expectText(t, r.Changes, c.text)
 		})
+	}
+}
+
+func TestSettingsThatMayBeOutdatedRemoveNoRecordsUntilTheyAreConfirmed(t *testing.T) {
+	h := ledgerHistory("", "retention.ms=5")
+	later := h.with(1, 4000, noOps(1)...).mark()
+	current := dirOf(2, h.mark(), logOf("ledger", 0))
+	ahead := dirOf(2, later, logOf("ledger", 0))
+	damaged := h.copy("", Replaced)
+	damaged.Damage = []string{"a batch is torn"}
+	ofBroker := h.snapshot("", SnapshotFile)
+	ofBroker.Directory = ahead.ID
+	for name, c := range map[string]struct {
+		dirs      []*Directory
+		copy      *Copy
+		isCurrent bool
+	}{
+		"all brokers confirm the copy":  {[]*Directory{current}, h.copy("", Replaced), true},
+		"a broker has seen more":        {[]*Directory{ahead}, h.copy("", Replaced), false},
+		"also than its own file":        {[]*Directory{ahead}, ofBroker, false},
+		"a broker is not given":         {nil, h.copy("", Replaced), false},
+		"a directory does not say that": {[]*Directory{dirOf(2, journal.Mark{}, logOf("ledger", 0))}, h.copy("", Replaced), false},
+		"the copy is damaged":           {[]*Directory{current}, damaged, false},
+	} {
+		for _, isConfirmed := range []bool{false, true} {
+			r := mustRebuild(t, Settings{ConfirmRetention: isConfirmed}, c.dirs, c.copy)
+			want := map[string]string{"retention.ms": "-1", "retention.bytes": "-1", minLagKey: endlessLag, maxLagKey: endlessLag}
+			text := "--confirm-retention"
+			if c.isCurrent || isConfirmed {
+				want = map[string]string{"retention.ms": "5"}
+				text = "!" + text
+			}
+			if got := r.Image.Config(metadata.TopicConfig, "ledger"); !maps.Equal(got, want) {
+				t.Errorf("%s (confirmed: %v): the topic has %v, want %v", name, isConfirmed, got, want)
+			}
+			expectText(t, r.Changes, text)
+		}
 	}
 }
 

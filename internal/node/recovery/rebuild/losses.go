@@ -66,10 +66,6 @@ func (b *builder) laterChanges() {
 			"Changes of topics, settings, ACLs, users and quotas in the last seconds before the metadata was lost may be missing: %s, but the best copy ends at offset %d. "+
 				"Brokers write that file only when one of those changes, so the rest is most likely about leaders, and is not needed.",
 			evidence, c.Image.Offset())
-		if !b.StopRetention {
-			b.lose("If a retention was raised after that copy was written, add --stop-retention.")
-		}
-		b.warnOfCompaction()
 		return
 	}
 	b.lose(
@@ -80,18 +76,6 @@ func (b *builder) laterChanges() {
 		text += " With allow.everyone.if.no.acl.found=true a topic or group whose ACLs are lost IS OPEN TO EVERY CLIENT."
 	}
 	b.lose("%s", text)
-	if !b.StopRetention {
-		b.lose(
-			"WARNING: a topic whose retention was raised since then deletes records by its old setting as soon as its brokers start. To rule that out, add --stop-retention.")
-	}
-	b.warnOfCompaction()
-}
-
-func (b *builder) warnOfCompaction() {
-	if !b.StopCompaction {
-		b.lose(
-			"If the compaction of a topic was turned off or delayed after that copy was written, add --stop-compaction. Otherwise the old setting removes records.")
-	}
 }
 
 // evidenceOfLater looks for a node that has seen newer metadata than the copy being recovered. It
@@ -154,7 +138,7 @@ func (b *builder) otherCopies() {
 				c.Path, strings.Join(lacking, "; "))
 		}
 	}
-	if c := b.Chosen; c.HighestOffset > c.Image.Offset()+1 || len(c.Damage) > 0 {
+	if c := b.Chosen; c.isDamaged() {
 		b.lose(
 			"WARNING: the best copy is damaged, and is used up to offset %d (%s). Later changes that it had are lost. If another node has a whole copy, add it with --from.",
 			c.Image.Offset(), timeOf(c.ChangedMs))

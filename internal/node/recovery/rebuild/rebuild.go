@@ -32,6 +32,8 @@ type Settings struct {
 	WithStrays     bool // treat stray logs as ordinary replicas
 	StopRetention  bool // turn off retention for all user topics
 	StopCompaction bool // turn off compaction for all user topics
+	// ConfirmRetention lets the retention and compaction of a copy apply although it may be old.
+	ConfirmRetention bool
 }
 
 // InternalTopic contains the settings with which brokers create an internal topic.

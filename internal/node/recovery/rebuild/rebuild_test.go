@@ -128,7 +128,8 @@ func TestTheTopicsOfTwoHistoriesAreMerged(t *testing.T) {
 	start := newHistory(2, 3)
 	one := start.with(2, 2000, append(topicRecords("a", 2), acl("User:a"))...)
 	other := start.with(3, 3000, topicRecords("b", 3)...)
-	r := mustRebuild(t, Settings{}, []*Directory{dirOf(2, one.mark(), logOf("a", 0)), dirOf(3, other.mark(), logOf("b", 0))},
+	r := mustRebuild(t, Settings{ConfirmRetention: true},
+		[]*Directory{dirOf(2, one.mark(), logOf("a", 0)), dirOf(3, other.mark(), logOf("b", 0))},
 		one.copy("/one", Replaced), other.copy("/other", OtherLog))
 	expectTopics(t, r, "a", "b")
 	if got := r.Image.Config(metadata.TopicConfig, "a")["retention.ms"]; got != "5" {
@@ -170,15 +171,14 @@ func TestOlderMetadataGetsTheLaterPartitionsAndReplicas(t *testing.T) {
 	if want := [][]int32{{2, 3}, {5}, {3}}; !slices.EqualFunc(got, want, slices.Equal) || !r.Differs {
 		t.Errorf("the replicas are %v (differs: %v), want %v", got, r.Differs, want)
 	}
-	expectText(t, r.Losses, "OLDER THAN THE CLUSTER WAS", "OPEN TO EVERY CLIENT", "add --stop-retention",
-		"add --stop-compaction", "Not seen: broker 5", "No directory has partition 1")
+	expectText(t, r.Losses, "OLDER THAN THE CLUSTER WAS", "OPEN TO EVERY CLIENT", "Not seen: broker 5", "No directory has partition 1")
 
-	r = mustRebuild(t, Settings{StopRetention: true}, dirs, backup.copy("", Replaced))
+	r = mustRebuild(t, Settings{}, dirs, backup.copy("", Replaced))
 	if got := r.Image.Config(metadata.TopicConfig, "orders")["retention.ms"]; got != "-1" {
 		t.Errorf("retention.ms=%s, want -1", got)
 	}
 	expectText(t, r.Changes, "They were 5 and the broker's default")
-	expectText(t, r.Losses, "!--stop-retention", "!EVERY CLIENT")
+	expectText(t, r.Losses, "!EVERY CLIENT")
 }
 
 func TestALeftoverOfAMovedPartitionIsNoReplica(t *testing.T) {
