@@ -101,7 +101,7 @@ func (n *Node) closeBroker(s *stopper) error {
 		return nil
 	}
 	s.do(b.balancer.Close, b.mirrors.close)
-	s.do(n.tiering.stopWriting)
+	s.within(n.tiering.stopWriting)
 	// In a cluster, do the controlled shutdown before closing the server, so that other brokers
 	// take over while this broker still serves clients. A single node has no successor, and a
 	// controlled shutdown would only fail its pending requests. So a single node answers those

@@ -244,10 +244,10 @@ func (n *Node) onlineDirs() []string {
 	return paths
 }
 
-// stopWriting stops the uploads and deletions of remote segments. It must run before the broker
-// gives up its leaderships and connections, so that a normal stop is not reported as a failure of
-// these tasks.
-func (t *tiering) stopWriting() {
+// stopWriting stops the uploads and deletions of remote segments, and writes the backup a last
+// time. It must run before the broker gives up its leaderships and connections: the backup has only
+// what the broker leads, and a normal stop must not be reported as a failure of these tasks.
+func (t *tiering) stopWriting(ctx context.Context) {
 	p := t.running()
 	if p == nil {
 		return
@@ -255,6 +255,7 @@ func (t *tiering) stopWriting() {
 	p.stop()
 	p.background.Wait()
 	p.tasks.Close()
+	p.backup.WriteLast(ctx)
 	p.guard.Leave()
 }
 

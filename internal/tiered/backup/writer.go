@@ -24,6 +24,8 @@ const (
 	shortestInterval = time.Second
 	probeTimeout     = 20 * time.Second
 	writeTimeout     = 5 * time.Minute
+	// lastTimeout is how long a store that does not answer delays the stop of a broker.
+	lastTimeout = 5 * time.Second
 )
 
 // Options configure a Writer.
@@ -46,7 +48,7 @@ type Writer struct {
 	wake    chan struct{}
 	started time.Time
 
-	// The remaining fields are used only by the goroutine of Run.
+	// The remaining fields are used only by Run, and then by WriteLast.
 	written
 	logged time.Time
 }
@@ -89,6 +91,19 @@ func (w *Writer) Run(ctx context.Context) {
 	}
 }
 
+// WriteLast writes the backup of a broker that stops, so that a planned move to another cluster
+// loses no offsets and no schemas. Run must have returned.
+func (w *Writer) WriteLast(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(objstore.ShortLived(ctx), lastTimeout)
+	defer cancel()
+	// A group that cannot be read must leave time to save the rest.
+	lacks, err := w.save(ctx, lastTimeout/3)
+	err = cmp.Or(err, lacks)
+	if err != nil && !owner.IsRefusal(err) {
+		w.logFailure(ctx, err)
+	}
+}
+
 func (w *Writer) report(err error) {
 	if owner.IsRefusal(err) {
 		err = nil // owner.Guard reports ownership problems itself
@@ -99,17 +114,26 @@ func (w *Writer) report(err error) {
 func (w *Writer) write(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(objstore.ShortLived(ctx), writeTimeout)
 	defer cancel()
-	err := w.o.Allow(ctx)
+	lacks, err := w.save(ctx, min(probeTimeout, max(w.o.Interval/3, time.Second)))
 	if err != nil {
 		return err
+	}
+	return cmp.Or(lacks, w.thin(ctx))
+}
+
+// save stores the present state. The first result says which part of it could not be read.
+func (w *Writer) save(ctx context.Context, observeTimeout time.Duration) (lacks, err error) {
+	err = w.o.Allow(ctx)
+	if err != nil {
+		return nil, err
 	}
 	key := w.o.Cluster().Key(w.o.Bucket.Prefix(), fileName(w.o.Broker))
 	err = w.resume(ctx, key)
 	if err != nil {
-		return err
+		return nil, err
 	}
 
-	observeCtx, stopObserving := context.WithTimeout(ctx, min(probeTimeout, max(w.o.Interval/3, time.Second)))
+	observeCtx, stopObserving := context.WithTimeout(ctx, observeTimeout)
 	observed := w.o.Observe(observeCtx)
 	stopObserving()
 	observed.IntervalMs = w.o.Interval.Milliseconds()
@@ -119,7 +143,7 @@ func (w *Writer) write(ctx context.Context) error {
 	// again.
 	err = w.recordLoss(ctx, observed)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	unsavedSchemas := w.saveSchemas(ctx, observed)
 	// Treat the new backup as the latest one even if writing it fails below, because the store may
@@ -131,18 +155,13 @@ func (w *Writer) write(ctx context.Context) error {
 	// back to it.
 	err = w.addGeneration(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	content, err := w.last.Encode()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	err = w.put(ctx, key, content)
-	if err != nil {
-		return err
-	}
-	undeleted := w.thin(ctx)
-	return cmp.Or(unsavedSchemas, observed.ReadErr, undeleted)
+	return cmp.Or(unsavedSchemas, observed.ReadErr), w.put(ctx, key, content)
 }
 
 func (w *Writer) put(ctx context.Context, key string, content []byte) error {
