@@ -29,14 +29,14 @@ func TestACoverHasEachOffsetThatAnIntactPieceHas(t *testing.T) {
 		var pieces Pieces
 		for _, r := range rapid.SliceOfN(ranges, 0, 8).Draw(t, "pieces") {
 			pieces = append(pieces, Piece{Range: r, WrittenMs: rapid.Int64Range(0, 3).Draw(t, "ms"),
-				HasOtherSize: rapid.Bool().Draw(t, "damaged")})
+				IsDamaged: rapid.Bool().Draw(t, "damaged")})
 		}
 		slices.SortFunc(pieces, func(a, b Piece) int { return int(a.From - b.From) })
 		wanted := ranges.Draw(t, "wanted")
 		cover, holes := pieces.Cover(wanted)
 		for offset := wanted.From; offset < wanted.To; offset++ {
 			one := Range{offset, offset + 1}
-			has := func(p Piece) bool { return p.Overlaps(one) && !p.HasOtherSize }
+			has := func(p Piece) bool { return p.Overlaps(one) && !p.IsDamaged }
 			isStored := slices.ContainsFunc(pieces, has)
 			if slices.ContainsFunc(cover, has) != isStored || slices.ContainsFunc(holes, one.Overlaps) == isStored {
 				t.Fatalf("offset %d is stored: %v, but the cover is %v with the holes %v", offset, isStored, cover, holes)

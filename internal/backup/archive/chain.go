@@ -90,8 +90,13 @@ func (a *Archive) Chains(ctx context.Context, cluster string) iter.Seq2[Listed, 
 			}
 			if piece, isPiece := parsePiece(name); isChain && isPiece {
 				piece.WrittenMs = object.Modified.UnixMilli()
-				piece.HasOtherSize = object.Size != piece.SizeBytes
+				piece.IsDamaged = object.Size != piece.SizeBytes
 				current.Pieces = append(current.Pieces, piece)
+			}
+			// The note on a piece follows it in the listing.
+			if of, isNote := strings.CutSuffix(name, suspectSuffix); isNote && len(current.Pieces) > 0 {
+				last := &current.Pieces[len(current.Pieces)-1]
+				last.IsSuspect = last.IsSuspect || last.name() == of
 			}
 		}
 		if len(current.Pieces) > 0 {
@@ -108,8 +113,8 @@ func (a *Archive) folderKey(c Chain) string { return a.prefix + Folder + records
 // ExplainHole returns a sentence that names the object which should have a range of offsets.
 func (a *Archive) ExplainHole(l Listed, hole Range) string {
 	for _, p := range l.Pieces {
-		if p.HasOtherSize && p.Overlaps(hole) {
-			return fmt.Sprintf("%s is damaged: it does not have the size that its key states", a.PieceKey(l.Chain, p))
+		if p.IsDamaged && p.Overlaps(hole) {
+			return fmt.Sprintf("%s is damaged: it does not have the size or the checksum that its key states", a.PieceKey(l.Chain, p))
 		}
 	}
 	return fmt.Sprintf("%s%s* is missing, with the offsets %d to %d of %s", a.folderKey(l.Chain), offsetText(hole.From), hole.From,

@@ -63,13 +63,18 @@ func (a *Archive) Announced(ctx context.Context) (map[Chain][]Range, error) {
 
 // DropAnnouncements deletes the announcements that killed prunes have left before a time.
 func (a *Archive) DropAnnouncements(ctx context.Context, before time.Time) error {
+	return a.dropBefore(ctx, deletionsFolder, before)
+}
+
+// dropBefore deletes the objects in a folder that were written before a time.
+func (a *Archive) dropBefore(ctx context.Context, folder string, before time.Time) error {
 	var keys []string
-	for object, err := range a.list(ctx, deletionsFolder) {
+	for object, err := range a.list(ctx, folder) {
 		if err != nil {
 			return err
 		}
 		if object.Modified.Before(before) {
-			keys = append(keys, a.prefix+Folder+deletionsFolder+object.Key)
+			keys = append(keys, a.prefix+Folder+folder+object.Key)
 		}
 	}
 	return a.Delete(ctx, keys)

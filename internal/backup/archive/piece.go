@@ -14,7 +14,7 @@ type Range struct{ From, To int64 }
 func (r Range) Overlaps(other Range) bool { return max(r.From, other.From) < min(r.To, other.To) }
 
 // Piece is an object with all batches that a log had in a range of offsets when it was read. The
-// first batch may begin before the range. The key of the object has all but the last two fields.
+// first batch may begin before the range. The key of the object has all but the last three fields.
 type Piece struct {
 	Range
 	// OldestMs and NewestMs are the lowest and the highest timestamp by which retention judges one
@@ -31,8 +31,10 @@ type Piece struct {
 	// Key is the fingerprint of the key pair, or "" if the piece is not encrypted.
 	Key string
 
-	// HasOtherSize is set if a listing has shown that the object is damaged.
-	HasOtherSize bool
+	// IsDamaged is set if a listing has shown another size, or by [Archive.FindDamage].
+	IsDamaged bool
+	// IsSuspect is set if a download has once found the object damaged.
+	IsSuspect bool
 	// WrittenMs is by the clock of the store.
 	WrittenMs int64
 }
@@ -79,13 +81,10 @@ type Pieces []Piece
 
 // Cover returns the pieces from which a range is read, in order, and the parts of it that no intact
 // piece has.
-//
-// Of two pieces with the same offset it takes the older one. That was the one which an older
-// generation relied on, and compaction may have removed records from the newer one.
 func (pieces Pieces) Cover(wanted Range) (cover Pieces, holes []Range) {
 	at := wanted.From
 	for at < wanted.To {
-		for len(pieces) > 0 && (pieces[0].To <= at || pieces[0].HasOtherSize) {
+		for len(pieces) > 0 && (pieces[0].To <= at || pieces[0].IsDamaged) {
 			pieces = pieces[1:]
 		}
 		if len(pieces) == 0 || pieces[0].From >= wanted.To {
@@ -100,7 +99,7 @@ func (pieces Pieces) Cover(wanted Range) (cover Pieces, holes []Range) {
 			if p.From > at {
 				break
 			}
-			if p.To > at && !p.HasOtherSize && p.WrittenMs < best.WrittenMs {
+			if p.To > at && !p.IsDamaged && p.isBetterThan(best) {
 				best = p
 			}
 		}
@@ -108,6 +107,16 @@ func (pieces Pieces) Cover(wanted Range) (cover Pieces, holes []Range) {
 		at = best.To
 	}
 	return cover, holes
+}
+
+// isBetterThan chooses between two pieces with the same offset. Unless just one is suspect, it
+// takes the older one. That was the one which an older generation relied on, and compaction may
+// have removed records from the newer one.
+func (p Piece) isBetterThan(other Piece) bool {
+	if p.IsSuspect != other.IsSuspect {
+		return other.IsSuspect
+	}
+	return p.WrittenMs < other.WrittenMs
 }
 
 // SizeBytes adds up the sizes of the objects.

@@ -67,7 +67,7 @@ func (a *Archive) Put(ctx context.Context, c Chain, p Piece, batches []byte, scr
 }
 
 // Get downloads a piece into a buffer, checks it, and returns its batches. An error names the
-// object. If it wraps [ErrNoKey], the stored bytes are intact.
+// object. If it wraps [ErrNoKey], the stored bytes are intact. A damaged piece becomes suspect.
 func (a *Archive) Get(ctx context.Context, c Chain, p Piece, into *Buffer) (batches []byte, _ error) {
 	key := a.PieceKey(c, p)
 	stored := into.take(int(p.SizeBytes))
@@ -88,6 +88,9 @@ func (a *Archive) Get(ctx context.Context, c Chain, p Piece, into *Buffer) (batc
 	}
 	if err == nil {
 		err = checkBatches(batches, p)
+	}
+	if errors.Is(err, ErrDamaged) {
+		return nil, a.reportDamage(ctx, key, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)

@@ -4,9 +4,18 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
+	"time"
 
 	"gregor/internal/backup/archive"
+)
+
+const (
+	// checkPeriod is the time in which backups download each old piece once, on average.
+	checkPeriod = 30 * 24 * time.Hour
+	// leastCheckedBytes is what each backup downloads besides, so a small archive is checked whole.
+	leastCheckedBytes = 16 << 20
 )
 
 // stock is what the archive has of the cluster's logs. Its size does not depend on the number of
@@ -34,7 +43,9 @@ type chain struct {
 	announced []archive.Range
 }
 
-// takeStock lists the archive, and checks that it has all pieces of g, which may be nil.
+// takeStock lists the archive, and checks that it has all pieces of g, which may be nil. Without g
+// it also downloads a share of the pieces that earlier generations need. A damaged piece counts as
+// missing, so the run copies its records again.
 func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, error) {
 	s := &stock{chains: map[archive.Log]*chain{}}
 	needed := g.Ranges()
@@ -43,14 +54,23 @@ func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, err
 	if err != nil {
 		return nil, err
 	}
+	var share checkedShare
 	for listed, err := range r.Archive.Chains(ctx, r.cluster) {
 		if err != nil {
 			return nil, err
 		}
-		summed := sumUp(listed, r.Archive.Fingerprint())
-		summed.announced = announced[listed.Chain]
 		wanted, isNeeded := needed[listed.Chain]
 		delete(needed, listed.Chain)
+		checked, isDue := wanted, func(archive.Piece) bool { return false }
+		if was := r.earlier[listed.Log]; g == nil && was != nil && was.Chain == listed.Number {
+			checked = archive.Range{From: was.Start, To: was.End}
+			isDue = func(p archive.Piece) bool { return share.takes(p, was.at) }
+		}
+		if err := r.Archive.FindDamage(ctx, listed, checked, isDue); err != nil {
+			return nil, err
+		}
+		summed := sumUp(listed, r.Archive.Fingerprint())
+		summed.announced = announced[listed.Chain]
 		if holes := summed.lacking(wanted); len(holes) > 0 {
 			s.lost = r.Archive.ExplainHole(listed, holes[0])
 		} else if isNeeded && summed.isBeingPruned(wanted) {
@@ -68,6 +88,19 @@ func (r *run) takeStock(ctx context.Context, g *archive.Generation) (*stock, err
 		s.lost = r.Archive.ExplainHole(archive.Listed{Chain: c}, offsets)
 	}
 	return s, nil
+}
+
+// checkedShare chooses the old pieces that a backup downloads.
+type checkedShare struct{ takenBytes int64 }
+
+// takes reports whether a piece is due. The share grows with the time since the last backup, so the
+// cost does not depend on how often backups are made.
+func (s *checkedShare) takes(p archive.Piece, lastBackup time.Time) bool {
+	if s.takenBytes >= leastCheckedBytes {
+		return rand.N(checkPeriod) < time.Since(lastBackup)
+	}
+	s.takenBytes += max(p.SizeBytes, archive.SmallPieceBytes)
+	return true
 }
 
 // hasChecked reports whether the jobs of a round have compared all doubted pieces of a chain with

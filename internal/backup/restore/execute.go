@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"gregor/internal/backup/archive"
 	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
@@ -29,6 +30,41 @@ func (p *Plan) Execute(ctx context.Context, progress *atomic.Int64) error {
 	if len(p.Obstacles) > 0 {
 		return errors.New("the plan has obstacles")
 	}
+	cluster, err := p.o.Client.Describe(ctx)
+	if err != nil {
+		return err
+	}
+	// A restore must also work with a store that it may only read.
+	unnoted := p.o.Archive.BeginRestore(ctx, p.generation.Entry, cluster.ID)
+	err = p.carryOut(ctx, progress)
+	switch {
+	case err != nil && unnoted != nil && ctx.Err() == nil:
+		p.note("Do not prune the backup until the restore has ended. A prune does not know of it, because the store takes no note: %v.",
+			unnoted)
+	case err == nil && unnoted == nil:
+		p.releaseGeneration(ctx)
+	}
+	return err
+}
+
+// releaseGeneration lets a prune delete the generation, unless the cluster still restores other
+// topics from it. It ignores errors, because the note expires.
+func (p *Plan) releaseGeneration(ctx context.Context) {
+	target, err := readTarget(ctx, p.o.Client)
+	if err != nil {
+		return
+	}
+	for name, r := range target.restores {
+		// This broker may not know yet that the plan's own topics are open.
+		isOwn := slices.ContainsFunc(p.Topics, func(t *Topic) bool { return t.Name == name })
+		if r.State != backupwire.Open && archive.GenerationOfLabel(r.Label) == p.generation.Entry.Checksum && !isOwn {
+			return
+		}
+	}
+	_ = p.o.Archive.EndRestore(ctx, p.generation.Entry, target.ID)
+}
+
+func (p *Plan) carryOut(ctx context.Context, progress *atomic.Int64) error {
 	// A cluster that cannot have a coordinator should fail before the records are copied.
 	if groups := p.groupsOf(p.unfinished()); len(groups) > 0 {
 		if _, err := p.o.Client.Coordinator(ctx, groups[0].Name); err != nil {
@@ -77,6 +113,9 @@ func (p *Plan) restoreTopics(ctx context.Context, topics []*Topic, progress *ato
 	}
 	if err := p.setPositions(ctx, in(backupwire.Stopped)); err != nil {
 		return err
+	}
+	for _, t := range in(backupwire.Stopped) {
+		p.liftRetention(t) // The records have aged while they were copied.
 	}
 	if err := p.alignSettings(ctx, in(backupwire.Stopped), true); err != nil {
 		return err

@@ -38,7 +38,7 @@ func (p *Plan) planSettings(ctx context.Context, target *targetCluster) error {
 			thinner = append(thinner, t.Name)
 		}
 		unknown = append(unknown, p.chooseSettings(t)...)
-		p.checkRetention(t)
+		p.liftRetention(t)
 	}
 	if len(thinner) > 0 {
 		p.note("There are fewer replicas than before for %s, because the cluster has %s running.",

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -36,7 +35,7 @@ type Pruning struct {
 	KeptAsLast []time.Time `json:"keptAsLast"`
 	// KeptForRestore has the old generations that an unfinished restore needs.
 	KeptForRestore []time.Time `json:"keptForRestore"`
-	// KeptForDamage has the old generations that stay because no newer one has all its pieces.
+	// KeptForDamage has the old generations that stay because no newer one is intact.
 	KeptForDamage []time.Time `json:"keptForDamage"`
 	Pieces        int         `json:"deletedObjects"`
 	SizeBytes     int64       `json:"deletedBytes"`
@@ -55,13 +54,10 @@ func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, e
 	}
 	p := &pruner{
 		Pruning: Pruning{Deleted: []time.Time{}, KeptAsLast: []time.Time{}, KeptForRestore: []time.Time{}, KeptForDamage: []time.Time{}},
-		archive: a, o: o, isRestored: map[string]bool{}, lastWhole: map[string]time.Time{}, lacksIntact: map[series]bool{},
+		archive: a, o: o, isRestored: map[string]bool{}, lastWhole: map[string]time.Time{},
 		isKnown: map[archive.Entry]bool{}, needed: needs{}, newest: map[archive.Log]archive.Partition{},
 	}
 	kept, doomed := p.divide(entries)
-	for _, e := range kept {
-		p.lacksIntact[seriesOf(e)] = true
-	}
 	if len(doomed) > 0 {
 		if err := p.listHoles(ctx); err != nil {
 			return nil, err
@@ -70,11 +66,12 @@ func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, e
 	if err := p.learn(ctx, kept); err != nil {
 		return nil, err
 	}
-	doomed, err = p.spare(ctx, doomed, p.replacesDamaged, &p.KeptForDamage)
+	doomed, err = p.spareIntact(ctx, kept, doomed)
 	if err != nil {
 		return nil, err
 	}
-	doomed, err = p.spare(ctx, doomed, p.isBeingRestored, &p.KeptForRestore)
+	// This comes last, because a restore may begin during the downloads.
+	doomed, err = p.spareRestored(ctx, doomed)
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +85,7 @@ func Prune(ctx context.Context, a *archive.Archive, o PruneOptions) (*Pruning, e
 	abandoned := time.Now().Add(-uploadAge)
 	if o.Execute {
 		// The announcements go first, or each prune that fails would add one for good.
-		if err := errors.Join(p.deleteGenerations(ctx, doomed), a.DropAnnouncements(ctx, abandoned)); err != nil {
+		if err := errors.Join(p.deleteGenerations(ctx, doomed), a.DropAnnouncements(ctx, abandoned), a.DropOldRestores(ctx)); err != nil {
 			return nil, err
 		}
 	}
@@ -110,14 +107,12 @@ type pruner struct {
 	needed  needs
 	// newest has each log as it is in the newest generation that stays and has it.
 	newest map[archive.Log]archive.Partition
-	// isRestored has the checksums of the generations that unfinished restores need.
+	// isRestored has the checksums of the generations that later ones name as being restored.
 	isRestored map[string]bool
 	// lastWhole has for each cluster the time of the last generation of all topics that stays.
 	lastWhole map[string]time.Time
-	// holes has the offsets of each listed chain that no piece has.
+	// holes has the offsets of each listed chain that no intact piece has.
 	holes map[archive.Chain][]archive.Range
-	// lacksIntact has the series of which generations stay, but so far none with all its pieces.
-	lacksIntact map[series]bool
 	// isOvertaken is set if another prune has deleted a generation that was to stay. Then there are
 	// newer ones, and only they know which restores are unfinished.
 	isOvertaken bool
@@ -148,46 +143,20 @@ func (p *pruner) divide(entries []archive.Entry) (kept, doomed []archive.Entry) 
 	return kept, doomed
 }
 
-func (p *pruner) listHoles(ctx context.Context) error {
-	p.holes = map[archive.Chain][]archive.Range{}
-	for listed, err := range p.archive.Chains(ctx, "") {
-		if err != nil {
-			return err
-		}
-		_, p.holes[listed.Chain] = listed.Pieces.Cover(archive.Range{To: math.MaxInt64})
+// spareRestored returns the doomed generations that no unfinished restore needs. Later generations
+// lack the topics of such a restore, so its generation may be the only copy of them.
+func (p *pruner) spareRestored(ctx context.Context, doomed []archive.Entry) (rest []archive.Entry, _ error) {
+	noted, err := p.archive.BeingRestored(ctx)
+	if err != nil {
+		return nil, err
 	}
-	return nil
-}
-
-func (p *pruner) isIntact(g *archive.Generation) bool {
-	for chain, wanted := range g.Ranges() {
-		holes, isListed := p.holes[chain]
-		if !isListed || slices.ContainsFunc(holes, wanted.Overlaps) {
-			return false
-		}
-	}
-	return true
-}
-
-// replacesDamaged reports whether a generation must stay because all newer ones of its series lack
-// pieces. Those cannot be restored.
-func (p *pruner) replacesDamaged(e archive.Entry) bool { return p.lacksIntact[seriesOf(e)] }
-
-// isBeingRestored reports whether an unfinished restore needs a generation. Later generations lack
-// the topics of such a restore, so its generation may be the only copy of them.
-func (p *pruner) isBeingRestored(e archive.Entry) bool { return p.isRestored[e.Checksum] }
-
-// spare lets the doomed generations stay that are needed, adds their times to spared, and returns
-// the others. It reads each one before it asks for the next, because that may change the answer.
-func (p *pruner) spare(
-	ctx context.Context, doomed []archive.Entry, isNeeded func(archive.Entry) bool, spared *[]time.Time,
-) (rest []archive.Entry, _ error) {
 	for _, e := range doomed {
-		if !isNeeded(e) {
+		if !p.isRestored[e.Checksum] && !slices.Contains(noted, e.Checksum) {
 			rest = append(rest, e)
 			continue
 		}
-		*spared = append(*spared, e.At)
+		p.KeptForRestore = append(p.KeptForRestore, e.At)
+		// It may name the restore of an older generation.
 		if err := p.learn(ctx, []archive.Entry{e}); err != nil {
 			return nil, err
 		}
@@ -200,9 +169,6 @@ func (p *pruner) learn(ctx context.Context, kept []archive.Entry) error {
 	summaries, err := survey(ctx, p.archive, kept, func(g *archive.Generation) {
 		p.isKnown[g.Entry] = true
 		p.needed.add(g)
-		if p.isIntact(g) {
-			delete(p.lacksIntact, seriesOf(g.Entry))
-		}
 		for _, checksum := range g.Unfinished {
 			p.isRestored[checksum] = true
 		}

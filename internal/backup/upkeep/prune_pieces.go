@@ -92,7 +92,7 @@ func (p *pruner) deleteUnneeded(ctx context.Context, found []garbage) error {
 		if !p.needed.has(g.chain, g.piece.Range) {
 			p.Pieces++
 			p.SizeBytes += g.piece.SizeBytes
-			keys = append(keys, p.archive.PieceKey(g.chain, g.piece))
+			keys = append(keys, p.archive.KeysOf(g.chain, g.piece)...)
 		}
 	}
 	if !p.o.Execute {

@@ -11,7 +11,6 @@ import (
 
 	"gregor/internal/backup/archive"
 	"gregor/internal/base/lists"
-	"gregor/internal/protocol/record"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
 )
@@ -133,15 +132,18 @@ func (v *verifier) checkChains(ctx context.Context, needed needs) error {
 	var objects []object
 	isListed := map[archive.Chain]bool{}
 	add := func(listed archive.Listed) {
+		var used archive.Pieces
 		for _, wanted := range needed[listed.Chain] {
-			_, holes := listed.Pieces.Cover(wanted)
+			cover, holes := listed.Pieces.Cover(wanted)
+			used = append(used, cover...)
 			for _, hole := range holes {
 				v.flaws = append(v.flaws, flaw{listed.Chain, hole, errors.New(v.archive.ExplainHole(listed, hole))})
 			}
 		}
 		chain := listed.Chain
 		for _, p := range listed.Pieces {
-			if needed.has(chain, p.Range) && !p.HasOtherSize {
+			isReplaced := p.IsSuspect && !slices.Contains(used, p)
+			if needed.has(chain, p.Range) && !p.IsDamaged && !isReplaced {
 				objects = append(objects, object{&chain, p})
 				v.SizeBytes += p.SizeBytes
 			}
@@ -165,14 +167,7 @@ func (v *verifier) checkChains(ctx context.Context, needed needs) error {
 		buffer := <-buffers
 		defer func() { buffers <- buffer }()
 		o := objects[i]
-		batches, err := v.archive.Get(ctx, *o.chain, o.piece, buffer)
-		for err == nil && len(batches) > 0 {
-			var b record.Batch
-			b, batches, _ = record.Next(batches) // Get has checked their lengths.
-			if err = b.CheckCRC(); err != nil {
-				err = fmt.Errorf("%s: %w: at offset %d: %v", v.archive.PieceKey(*o.chain, o.piece), archive.ErrDamaged, b.BaseOffset(), err)
-			}
-		}
+		err := v.archive.Check(ctx, *o.chain, o.piece, buffer)
 		v.progress.Add(o.piece.SizeBytes)
 		if !isFinding(err) {
 			return err

@@ -15,7 +15,8 @@ import (
 
 func buildPrune(f *tool.Flags) tool.Action {
 	f.About = "Deletes the generations that are older than --keep, and the records that only they need. The newest generation of each " +
-		"cluster and of each expression of topics stays, however old it is. Nothing else ever deletes from a backup."
+		"cluster and of each expression of topics stays, however old it is. The command first downloads and checks the records " +
+		"that replace the old ones. Nothing else ever deletes records from a backup."
 	f.Examples = []string{"gregor backup prune --from file:///backup/kafka --keep 14d --execute"}
 	o := newOptions(f, "from")
 	keep := f.String("keep", "duration", "Keep the generations of this last period, such as 14d or 36h.").Required()
@@ -46,11 +47,11 @@ func (s *session) prune(ctx context.Context, o upkeep.PruneOptions) error {
 			backup.TimeText(at), o.Before.UTC().Format(time.RFC3339))
 	}
 	for _, at := range p.KeptForRestore {
-		s.say("Generation %s stays, because a later one says that a restore from it has not ended.", backup.TimeText(at))
+		s.say("Generation %s stays, because a restore from it has not ended.", backup.TimeText(at))
 	}
 	for _, at := range p.KeptForDamage {
-		s.say("Generation %s stays, because each newer one of its cluster and its topics lacks objects. gregor backup verify names them.",
-			backup.TimeText(at))
+		s.say("Generation %s stays, because each newer one of its cluster and its topics has missing or damaged objects. "+
+			"gregor backup verify names them.", backup.TimeText(at))
 	}
 	verb := "Would delete"
 	if o.Execute {

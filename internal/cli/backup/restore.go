@@ -45,8 +45,8 @@ func buildRestore(f *tool.Flags) tool.Action {
 		as:       f.String("as", "name", "Give the only selected topic this name. Its groups get no offsets."),
 		replicas: f.Int("replication-factor", "replicas", "Give each partition this many replicas, instead of as many as it had."),
 		set:      f.String("set", "key=value", "Give each restored topic this setting. May be given several times.").Repeatable(),
-		expired: f.String("expired", "choice", "What happens to records that are older than their topic's retention. With keep, such a "+
-			"topic gets an unlimited retention. Without this option the restore refuses if most of a topic would be deleted at once.").
+		expired: f.String("expired", "choice", "With delete, each topic gets its saved retention, even if that deletes restored records. "+
+			"With keep, or without this option, such a topic gets an unlimited one.").
 			OneOf(string(restore.KeepExpired), string(restore.DeleteExpired)),
 		noOffsets: f.Switch("no-offsets", "Do not restore the positions of groups."),
 		noSchemas: f.Switch("no-schemas", "Do not restore the schemas of the registry."),

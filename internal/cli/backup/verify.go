@@ -54,7 +54,7 @@ func (s *session) verify(ctx context.Context, at time.Time) error {
 	s.say("Checked %s with %s and %s of records. Damaged or missing: %d.",
 		words.Count(v.Generations, "generation"), words.Count(v.Objects, "object"), words.Size(v.SizeBytes), len(v.Damage))
 	if len(v.Damage) > 0 {
-		s.say("Put these objects back, or delete the damaged ones. The next backup copies what the cluster still has.")
+		s.say("The next backup copies again what the cluster still has. For the rest, put these objects back.")
 	}
 	err = s.printJSON(v)
 	if err == nil && (len(v.Damage) > 0 || hasWrongKey) {

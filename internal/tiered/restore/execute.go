@@ -244,6 +244,7 @@ func (r *restorer) release(ctx context.Context, topics []*Topic) error {
 		if value, isSet := topics[i].Settings[config.DeletionProtectionKey]; isSet {
 			settings[config.DeletionProtectionKey] = value
 		}
+		maps.Copy(settings, r.lifted[topics[i].Name])
 		maps.Copy(settings, r.Settings)
 		err := r.client.AlterTopic(ctx, topics[i].Name, settings)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -98,24 +99,37 @@ func TestChooseLeavesDeletedTopicsOut(t *testing.T) {
 	}
 }
 
-func TestRetentionThatWouldDeleteMostRecordsNeedsConfirmation(t *testing.T) {
-	fresh := segment(20, 29, 0)
-	fresh.MaxTimestamp = time.Now().UnixMilli()
-	for _, c := range []struct {
-		start     int64
-		o         Options
-		obstacles int
-	}{
-		{0, Options{}, 1},
-		{15, Options{}, 0},
-		{0, Options{Settings: map[string]string{retentionKey: "3600000"}}, 0},
-		{0, Options{ReadOnly: true}, 0},
+func TestOnlyAConfirmedRetentionDeletesRestoredRecords(t *testing.T) {
+	// The oldest segment is ten hours old, and the state was saved two hours ago.
+	const hour = "3600000"
+	parse := func(text string) map[string]string {
+		settings := map[string]string{}
+		for pair := range strings.FieldsSeq(text) {
+			key, value, _ := strings.Cut(pair, "=")
+			settings[key] = value
+		}
+		return settings
+	}
+	for name, c := range map[string]struct{ saved, chosen, want string }{
+		"expired":                {saved: "retention.ms=" + hour, want: "retention.ms=-1"},
+		"expires in an hour":     {saved: "retention.ms=39600000", want: "retention.ms=-1"},
+		"expires in three hours": {saved: "retention.ms=46800000"},
+		"too large":              {saved: "retention.ms=-1 retention.bytes=99", want: "retention.bytes=-1"},
+		"just fits":              {saved: "retention.bytes=100"},
+		"only compacted":         {saved: "cleanup.policy=compact retention.ms=1"},
+		"no longer compacted":    {saved: "cleanup.policy=compact retention.ms=1", chosen: "cleanup.policy=delete", want: "retention.ms=-1"},
+		"one limit is confirmed": {saved: "retention.ms=1 retention.bytes=1", chosen: "retention.ms=" + hour, want: "retention.bytes=-1"},
+		"copies nothing":         {saved: "remote.log.copy.disable=true retention.ms=1", want: "retention.ms=-1 local.retention.ms=-2"},
 	} {
-		var plan Plan
-		topic := &Topic{Partitions: []*Partition{{Start: c.start, End: 30, segments: []tiered.Segment{segment(0, 19, 0), fresh}}}}
-		(&restorer{Options: c.o}).checkRetention(&plan, topic, "3600000")
-		if len(plan.Obstacles) != c.obstacles || len(plan.Notes) != 1-c.obstacles {
-			t.Errorf("from offset %d with %+v: obstacles %q and notes %q", c.start, c.o, plan.Obstacles, plan.Notes)
+		old, fresh := segment(0, 19, 0), segment(20, 29, 0)
+		old.MaxTimestamp = time.Now().Add(-10 * time.Hour).UnixMilli()
+		fresh.MaxTimestamp = time.Now().UnixMilli()
+		topic := &Topic{Name: "t", Partitions: []*Partition{{}, {Bytes: 100, segments: []tiered.Segment{old, fresh}}}}
+		plan := Plan{BackupAt: time.Now().Add(-2 * time.Hour)}
+		r := &restorer{Options: Options{Settings: parse(c.chosen)}, lifted: map[string]map[string]string{}}
+		r.planRetention(&plan, topic, parse(c.saved))
+		if !maps.Equal(r.lifted["t"], parse(c.want)) || (len(plan.Notes) > 0) != (c.want != "") {
+			t.Errorf("%s: the topic gets %v with the notes %q, want %q", name, r.lifted["t"], plan.Notes, c.want)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"time"
 
 	"gregor/internal/base/lists"
 	"gregor/internal/base/words"
@@ -18,6 +17,7 @@ import (
 
 const (
 	deleteOnDisableKey = "remote.log.delete.on.disable"
+	copyDisabledKey    = "remote.log.copy.disable"
 	retentionKey       = "retention.ms"
 	retentionBytesKey  = "retention.bytes"
 	minISRKey          = config.MinISRKey
@@ -122,7 +122,7 @@ func (r *restorer) chooseSettings(ctx context.Context, plan *Plan, t *Topic, sav
 	if err != nil {
 		return err
 	}
-	r.checkRetention(plan, t, effective[retentionKey])
+	r.planRetention(plan, t, effective)
 	return nil
 }
 
@@ -143,62 +143,12 @@ func ownSettings(t *Topic, saved *backup.Saved) map[string]string {
 	return settings
 }
 
-// checkBegun handles a topic that an earlier attempt of the restore has already created. It checks
-// whether retention would delete the restored records. It uses the topic's current retention,
-// unless Options.Settings overrides it.
+// checkBegun plans the retention of a topic that an earlier attempt of the restore has already
+// created, from the settings that the topic has now.
 func (r *restorer) checkBegun(ctx context.Context, plan *Plan, t *Topic) error {
-	retention, isSet := r.Settings[retentionKey]
-	if !isSet {
-		settings, err := r.client.TopicSettings(ctx, []string{t.Name}, retentionKey)
-		if err != nil {
-			return err
-		}
-		retention = settings[t.Name][retentionKey]
+	settings, err := r.client.TopicSettings(ctx, []string{t.Name}, cleanupPolicyKey, retentionKey, retentionBytesKey, copyDisabledKey)
+	if err == nil {
+		r.planRetention(plan, t, settings[t.Name])
 	}
-	r.checkRetention(plan, t, retention)
-	return nil
-}
-
-// checkRetention reports the records that retention would delete right after the restore. Records
-// have kept aging since the old cluster stopped, and the store may hold their only copy. So the
-// user must confirm the restore of a topic that would lose most of its records.
-func (r *restorer) checkRetention(plan *Plan, t *Topic, retention string) {
-	retentionMs, err := strconv.ParseInt(retention, 10, 64)
-	if err != nil || retentionMs < 0 {
-		return
-	}
-	var all, expired int64
-	for _, p := range t.Partitions {
-		all += p.Offsets()
-		expired += p.offsetsOlderThan(time.Now().UnixMilli() - retentionMs)
-	}
-	_, isChosen := r.Settings[retentionKey]
-	switch {
-	case expired == 0:
-	case r.ReadOnly:
-		plan.note("%d of the %d offsets of topic %s are older than its retention.ms=%d, so this cluster will stop serving them. "+
-			"--set retention.ms=-1 keeps them.", expired, all, t.Name, retentionMs)
-	case expired > all/2 && !isChosen:
-		plan.obstacle("%d of the %d offsets of topic %s are older than its retention.ms, so the cluster would delete them from the store. "+
-			"Keep them with --set retention.ms=-1, or agree with --set retention.ms=%d.", expired, all, t.Name, retentionMs)
-	default:
-		plan.note("%d of the %d offsets of topic %s are older than its retention.ms=%d, so the cluster will delete them from the store. "+
-			"--set retention.ms=-1 keeps them.", expired, all, t.Name, retentionMs)
-	}
-}
-
-// offsetsOlderThan counts the offsets that retention would delete: from the log start up to the
-// first segment with a record at or after timestampMs.
-func (p *Partition) offsetsOlderThan(timestampMs int64) int64 {
-	var n int64
-	from := p.Start
-	for _, s := range p.segments {
-		if s.MaxTimestamp >= timestampMs {
-			break
-		}
-		end := min(s.Last+1, p.End)
-		n += max(end-max(from, s.First), 0)
-		from = max(from, end)
-	}
-	return n
+	return err
 }

@@ -38,6 +38,8 @@ type restorer struct {
 	// usedSchemaIDs maps each context to the highest schema id that earlier clusters may have
 	// assigned.
 	usedSchemaIDs map[string]int32
+	// lifted has, by topic, the settings that keep its retention from deleting restored records.
+	lifted map[string]map[string]string
 }
 
 func newRestorer(ctx context.Context, client admin.Client, bucket *layout.Bucket, o Options) (*restorer, error) {
@@ -48,7 +50,10 @@ func newRestorer(ctx context.Context, client admin.Client, bucket *layout.Bucket
 	if err != nil {
 		return nil, err
 	}
-	return &restorer{Options: o, client: client, bucket: bucket, catalog: catalog, manifests: map[inventory.Key]described{}}, nil
+	return &restorer{
+		Options: o, client: client, bucket: bucket, catalog: catalog,
+		manifests: map[inventory.Key]described{}, lifted: map[string]map[string]string{},
+	}, nil
 }
 
 // Prepare returns what a restore would do, and changes nothing.

@@ -149,10 +149,11 @@ func (c *cluster) restore(s *store, options string, want ...string) {
 	c.Run("backup restore --execute"+s.from+" "+options, want...)
 }
 
-// objects returns the sorted paths of the objects that have a text in theirs.
+// objects returns the sorted paths of the objects that have a text in theirs, without the notes on
+// damaged ones.
 func (s *store) objects(part string) (paths []string) {
 	kit.Must(s.t, filepath.WalkDir(s.dir, func(path string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && strings.Contains(filepath.ToSlash(path[len(s.dir):]), part) {
+		if err == nil && !entry.IsDir() && filepath.Ext(path) != ".suspect" && strings.Contains(filepath.ToSlash(path[len(s.dir):]), part) {
 			paths = append(paths, path)
 		}
 		return err

@@ -79,7 +79,7 @@ func TestAPruneKeepsTheLastWholeGeneration(t *testing.T) {
 	// Unlike the JSON of a backup, a message keeps the zeros at the end of the milliseconds.
 	lastWhole := backup.TimeText(kit.MustGet(time.Parse(time.RFC3339, times[1])))
 	s.run(0, "prune --keep 0s --forget-others", "Would delete 4 generations", "Generation "+lastWhole+" stays")
-	s.run(0, "prune --keep 0s --execute", "Deleted 3 generations", "each newer one of its cluster and its topics lacks objects")
+	s.run(0, "prune --keep 0s --execute", "Deleted 3 generations", "each newer one of its cluster and its topics has missing or damaged")
 	c.backUp(s)
 	s.run(0, "prune --keep 0s --execute", "Deleted 2 generations")
 }

@@ -125,23 +125,26 @@ func TestTheBackupOfANewClusterDoesNotHideTheOldOne(t *testing.T) {
 	target.wantRecords("orders", "0:a")
 }
 
-func TestRetentionDeletesNothingUnannounced(t *testing.T) {
+func TestOnlyAConfirmedRetentionDeletesRestoredRecords(t *testing.T) {
 	t.Parallel()
-	source, target, s := start(t, "log.retention.check.interval.ms=3600000"), start(t), newStore(t)
+	source, target, s := start(t, "log.retention.check.interval.ms=3600000"), start(t, "log.retention.ms=1"), newStore(t)
 	client := source.Client()
-	for _, topic := range []string{"old", "mixed"} {
-		source.Run("topics --create --config retention.ms=3600000 --topic " + topic)
+	for topic, limit := range map[string]string{"old": "retention.ms=3600000", "large": "retention.bytes=1", "young": "segment.ms=999999"} {
+		source.Run("topics --create --config " + limit + " --topic " + topic)
 		kit.Produce(t, client, &kgo.Record{Topic: topic, Value: []byte("a"), Timestamp: time.Now().Add(-2 * time.Hour)})
 	}
-	source.Produce("mixed", "b")
 	source.backUp(s)
 
-	target.Fails("backup restore --execute"+s.from, "1 of the 1 offsets of topic old are older than its retention.ms", "--expired keep")
-	target.Run("backup restore --topics mixed"+s.from, "Warning: Up to 2 of the 2 offsets of topic mixed are older")
-	target.restore(s, "--topics old --as gone --expired delete", "so the cluster will delete them")
-	target.restore(s, "--expired keep", "Topic old gets retention.ms=-1")
-	target.Await("get-offsets --topic gone --time earliest", "gone:0:1")
-	target.wantRecords("old", "0:a")
+	target.restore(s, "", "Topic old gets retention.ms=-1", "--topic old --add-config retention.ms=3600000",
+		"Topic large gets retention.bytes=-1")
+	target.Run("configs --describe --topic young", "retention.ms=604800000")
+	for topic, consent := range map[string]string{"agreed": "--expired delete", "chosen": "--set retention.ms=60000"} {
+		target.restore(s, "--topics old --as "+topic+" "+consent)
+		target.Await("get-offsets --time earliest --topic "+topic, topic+":0:1")
+	}
+	for _, topic := range []string{"old", "large", "young"} {
+		target.wantRecords(topic, "0:a")
+	}
 }
 
 func TestDamagedObjectsAreRefusedByName(t *testing.T) {

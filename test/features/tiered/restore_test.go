@@ -339,7 +339,6 @@ func TestRestoreGoesOnAfterAFailure(t *testing.T) {
 	lostAt := time.Now()
 
 	c := startSingle(t, s)
-	c.tiered(t, 0, "restore --set retention.ms=60000", "56 of the 56 offsets", "will delete them")
 	refuseOtherSchemas(t, c)
 	other := c.newTopic(t, "other", onlyFirst, "remote.storage.enable=false", "local.retention.bytes=-2")
 	other.fill(2)
