@@ -117,7 +117,7 @@ func TestOnlyAConfirmedRetentionDeletesRestoredRecords(t *testing.T) {
 		"too large":              {saved: "retention.ms=-1 retention.bytes=99", want: "retention.bytes=-1"},
 		"just fits":              {saved: "retention.bytes=100"},
 		"only compacted":         {saved: "cleanup.policy=compact retention.ms=1"},
-		"no longer compacted":    {saved: "cleanup.policy=compact retention.ms=1", chosen: "cleanup.policy=delete", want: "retention.ms=-1"},
+		"another policy":         {saved: "cleanup.policy= retention.ms=1", chosen: "cleanup.policy=delete", want: "retention.ms=-1"},
 		"one limit is confirmed": {saved: "retention.ms=1 retention.bytes=1", chosen: "retention.ms=" + hour, want: "retention.bytes=-1"},
 		"copies nothing":         {saved: "remote.log.copy.disable=true retention.ms=1", want: "retention.ms=-1 local.retention.ms=-2"},
 	} {

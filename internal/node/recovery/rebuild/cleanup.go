@@ -57,7 +57,8 @@ func (b *builder) stopCleanups() {
 		b.describePins(t)
 	}
 	if isAnyOutdated {
-		b.change("The sources do not show that these topics had no later settings. If you know it, --confirm-retention leaves them as they were.")
+		b.change("The sources do not show that these topics had no later settings. " +
+			"If you know it, --confirm-retention leaves them as they were.")
 	}
 	if isAnyStopped {
 		b.change(
