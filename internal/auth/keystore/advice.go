@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gregor/internal/base/pemfile"
 	"gregor/internal/base/words"
 )
 
@@ -78,13 +79,13 @@ func (r *reader) refuseBCFKS() error {
 
 // refuseDamagedBlock returns the error for a damaged PEM block. For a multi-line block in a trust
 // store file, the error includes a command that removes the block.
-func (r *reader) refuseDamagedBlock(b block) error {
-	cause := fmt.Sprintf("the block %s in line %d is damaged: %v", b.label, b.firstLine, b.err)
-	if r.Path == "" || r.wantsKeys || b.lastLine <= b.firstLine {
+func (r *reader) refuseDamagedBlock(b pemfile.Block) error {
+	cause := b.Damage()
+	if r.Path == "" || r.wantsKeys || b.LastLine <= b.FirstLine {
 		return errors.New(cause + "; restore it")
 	}
 	return r.convert(cause, ".pem", ", if you cannot restore the block and do not need it",
-		fmt.Sprintf("sed %d,%dd %%s >%%s", b.firstLine, b.lastLine))
+		fmt.Sprintf("sed %d,%dd %%s >%%s", b.FirstLine, b.LastLine))
 }
 
 // needsNewKey is the error for a key or a certificate that no conversion makes usable.

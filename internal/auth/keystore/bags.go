@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"gregor/internal/base/pemfile"
 )
 
 const (
@@ -118,7 +120,7 @@ func (b *bagReader) addKey(data []byte, l labels, plain bool) error {
 	if len(b.keys) == maxKeys {
 		return fmt.Errorf("it holds more than %d private keys", maxKeys)
 	}
-	key := &keyEntry{alias: l.alias, key: block{data: data}, unknownToJava: plain}
+	key := &keyEntry{alias: l.alias, key: pemfile.Block{Data: data}, unknownToJava: plain}
 	if !plain {
 		b.shrouded++
 		if l.keyID == nil && b.shrouded > 1 {

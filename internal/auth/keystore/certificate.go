@@ -6,11 +6,12 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"encoding/pem"
 	"errors"
 	"math/big"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/pemfile"
 )
 
 // maxChain limits the length of a certificate chain. It is well above the ten certificates that
@@ -53,8 +54,8 @@ type outline struct {
 // damaged.
 func readCertificate(data []byte) (c *certificate, rest []byte, err error) {
 	if bytes.HasPrefix(data, []byte("-----")) { // some programs put PEM into a JKS store, and Java reads it
-		if b, _ := pem.Decode(data); b != nil {
-			data = b.Bytes
+		if contents, _ := pemfile.Contents(data, ""); len(contents) > 0 {
+			data = contents[0]
 		}
 	}
 	var parts outline

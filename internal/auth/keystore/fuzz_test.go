@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"testing"
+
+	"gregor/internal/base/pemfile"
 )
 
 // fuzzStore parses arbitrary bytes as both a key store and a trust store. Each seed is also added
@@ -68,7 +70,7 @@ func FuzzPrivateKey(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := &reader{Store: Store{KeyPassword: "secret"}, iterationsLeft: 1000}
-		key, err := r.privateKey(block{data: data})
+		key, err := r.privateKey(pemfile.Block{Data: data})
 		if err == nil && key.Public() == nil {
 			t.Error("the key has no public key")
 		}

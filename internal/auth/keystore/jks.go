@@ -64,7 +64,7 @@ func (r *reader) jksEntries(data []byte) (*entries, error) {
 func readJKSKey(in *cryptobyte.String, version uint32, alias string) (*keyEntry, bool) {
 	key := &keyEntry{alias: alias}
 	var count uint32
-	if !readJKSBytes(in, &key.key.data) || !in.ReadUint32(&count) {
+	if !readJKSBytes(in, &key.key.Data) || !in.ReadUint32(&count) {
 		return nil, false
 	}
 	for range count {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"gregor/internal/base/pemfile"
 )
 
 // The key usages that can appear in the trust settings of an openssl TRUSTED CERTIFICATE block.
@@ -16,7 +18,7 @@ const (
 
 // pemEntries converts PEM blocks into store entries. It ignores blocks that are neither keys nor
 // certificates, such as EC PARAMETERS.
-func (r *reader) pemEntries(withCertificates, withKey []block) (*entries, error) {
+func (r *reader) pemEntries(withCertificates, withKey []pemfile.Block) (*entries, error) {
 	certs, err := r.pemCertificates(withCertificates)
 	if err != nil {
 		return nil, err
@@ -27,47 +29,47 @@ func (r *reader) pemEntries(withCertificates, withKey []block) (*entries, error)
 	all := &entries{}
 	for _, b := range withKey {
 		switch {
-		case b.commented || !strings.HasSuffix(b.label, "PRIVATE KEY"):
-		case b.err != nil:
+		case b.IsCommented || !strings.HasSuffix(b.Label, "PRIVATE KEY"):
+		case b.Err != nil:
 			return nil, r.refuseDamagedBlock(b)
 		case len(certs) == 0:
 			return nil, errors.New("it holds no certificate")
 		case len(all.keys) == 0:
 			all.keys = []keyEntry{{key: b, certificates: certs}}
 		default:
-			r.warn("the private key in line %d is left out: PEM has one key; use PKCS12 for several", b.firstLine)
+			r.warn("the private key in line %d is left out: PEM has one key; use PKCS12 for several", b.FirstLine)
 		}
 	}
 	return all, nil
 }
 
-func (r *reader) pemCertificates(blocks []block) ([]*certificate, error) {
+func (r *reader) pemCertificates(blocks []pemfile.Block) ([]*certificate, error) {
 	var certs, bundled []*certificate
 	for _, b := range blocks {
-		isBundle := b.label == "PKCS7" || b.label == "CMS" || b.label == "PKCS #7 SIGNED DATA"
-		if !isBundle && !strings.HasSuffix(b.label, "CERTIFICATE") {
+		isBundle := b.Label == "PKCS7" || b.Label == "CMS" || b.Label == "PKCS #7 SIGNED DATA"
+		if !isBundle && !strings.HasSuffix(b.Label, "CERTIFICATE") {
 			continue
 		}
-		if b.commented {
-			if b.err == nil {
-				r.warn("the certificate in line %d is left out, because it is commented out with #; Apache Kafka would use it", b.firstLine)
+		if b.IsCommented {
+			if b.Err == nil {
+				r.warn("the certificate in line %d is left out, because it is commented out with #; Apache Kafka would use it", b.FirstLine)
 			}
 			continue
 		}
-		if b.err != nil {
+		if b.Err != nil {
 			return nil, r.refuseDamagedBlock(b)
 		}
 		// Try PKCS7 whatever the label is, because Windows labels PKCS7 bundles as CERTIFICATE.
-		if more, err := pkcs7Certificates(b.data); err == nil {
+		if more, err := pkcs7Certificates(b.Data); err == nil {
 			bundled = append(bundled, more...)
 			continue
 		}
-		c, settings, err := readCertificate(b.data)
-		if err == nil && b.label == "TRUSTED CERTIFICATE" {
+		c, settings, err := readCertificate(b.Data)
+		if err == nil && b.Label == "TRUSTED CERTIFICATE" {
 			err = c.restrict(settings)
 		}
 		if err != nil {
-			b.err = err
+			b.Err = err
 			return nil, r.refuseDamagedBlock(b)
 		}
 		certs = append(certs, c)

@@ -11,6 +11,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"gregor/internal/base/pemfile"
 )
 
 const (
@@ -40,8 +42,8 @@ type plainKey struct {
 
 // privateKey decrypts a key if necessary, and parses it. It detects the format from the content,
 // because PEM labels are often wrong.
-func (r *reader) privateKey(b block) (crypto.Signer, error) {
-	switch b.label {
+func (r *reader) privateKey(b pemfile.Block) (crypto.Signer, error) {
+	switch b.Label {
 	case "DSA PRIVATE KEY":
 		return nil, refuseKeyType(oidDSA)
 	case "OPENSSH PRIVATE KEY":
@@ -53,12 +55,12 @@ func (r *reader) privateKey(b block) (crypto.Signer, error) {
 		err       error
 	)
 	switch {
-	case b.dekInfo != "":
+	case b.DEKInfo != "":
 		der, err = decryptTraditional(b, r.keyPasswords())
-	case unmarshalBER(b.data, &encrypted) == nil:
+	case unmarshalBER(b.Data, &encrypted) == nil:
 		der, err = r.decrypt(encrypted.Algorithm, encrypted.Data, r.keyPasswords())
 	default:
-		der = b.data
+		der = b.Data
 	}
 	switch {
 	case err == nil:
@@ -75,8 +77,8 @@ func (r *reader) privateKey(b block) (crypto.Signer, error) {
 
 // decryptTraditional decrypts a key in openssl's legacy PEM encryption, which the DEK-Info header
 // describes.
-func decryptTraditional(b block, passwords []string) ([]byte, error) {
-	encrypted := &pem.Block{Headers: map[string]string{"DEK-Info": b.dekInfo}, Bytes: b.data}
+func decryptTraditional(b pemfile.Block, passwords []string) ([]byte, error) {
+	encrypted := &pem.Block{Headers: map[string]string{"DEK-Info": b.DEKInfo}, Bytes: b.Data}
 	for _, password := range passwords {
 		//lint:ignore SA1019 The weakness is a padding oracle, which a file of the operator does not offer to anybody.
 		plain, err := x509.DecryptPEMBlock(encrypted, []byte(password))
@@ -84,7 +86,7 @@ func decryptTraditional(b block, passwords []string) ([]byte, error) {
 			return plain, nil
 		}
 		if err != nil && !errors.Is(err, x509.IncorrectPasswordError) {
-			name, _, _ := strings.Cut(b.dekInfo, ",")
+			name, _, _ := strings.Cut(b.DEKInfo, ",")
 			return nil, unsupportedError(fmt.Sprintf("it is encrypted with the cipher %s, which is not supported, or it is damaged", name))
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"gregor/internal/base/properties"
+	"gregor/internal/base/pemfile"
 	"gregor/internal/base/userfile"
 )
 
@@ -61,7 +61,7 @@ type entries struct {
 // keyEntry is a private key and its certificates.
 type keyEntry struct {
 	alias string
-	key   block
+	key   pemfile.Block // from a JKS or PKCS12 store, only Data is set
 	// own is the certificate that the store assigns to the key. It is nil if the store assigns
 	// none.
 	own *certificate
@@ -105,7 +105,7 @@ func (r *reader) read() (*entries, error) {
 			return nil, fmt.Errorf("the text is larger than %d bytes", MaxBytes)
 		}
 		r.form = formPEM
-		return r.pemEntries(parsePEM(r.Certificates), parsePEM(r.PrivateKey))
+		return r.pemEntries(pemfile.Parse(r.Certificates), pemfile.Parse(r.PrivateKey))
 	}
 	data, err := userfile.ReadRegular(r.Path, MaxBytes)
 	if err != nil {
@@ -117,7 +117,7 @@ func (r *reader) read() (*entries, error) {
 // parse parses the content of a store file. It detects the format from the content, because Java
 // opens both JKS and PKCS12 files under either type setting.
 func (r *reader) parse(data []byte) (*entries, error) {
-	var blocks []block
+	var blocks []pemfile.Block
 	switch {
 	case len(data) == 0:
 		return nil, errors.New("the file is empty")
@@ -129,9 +129,10 @@ func (r *reader) parse(data []byte) (*entries, error) {
 		r.form = formPKCS12
 	default:
 		r.form = formPEM
-		blocks = parsePEM(decodeText(data))
+		var notText error
+		blocks, notText = pemfile.Read(data)
 		if len(blocks) == 0 {
-			return nil, r.refuseUnknownForm(data)
+			return nil, r.refuseUnknownForm(data, notText)
 		}
 	}
 	kind := strings.ToUpper(r.Type)
@@ -150,19 +151,9 @@ func (r *reader) parse(data []byte) (*entries, error) {
 	return r.jksEntries(data)
 }
 
-// decodeText converts a text file to UTF-8. If that fails it returns the raw bytes, because PEM is
-// ASCII and text between the blocks is ignored.
-func decodeText(data []byte) string {
-	text, err := properties.Decode(data)
-	if err != nil {
-		return string(data)
-	}
-	return text
-}
-
 // refuseUnknownForm returns the error for a file that is not a store. It recognizes common
 // mistakes, such as a DER certificate, and suggests a conversion.
-func (r *reader) refuseUnknownForm(data []byte) error {
+func (r *reader) refuseUnknownForm(data []byte, notText error) error {
 	if _, err := x509.ParseCertificate(data); err == nil {
 		return r.convertToPEM("it is a certificate in DER form, not a store", "openssl x509 -inform DER -in %s -out %s")
 	}
@@ -174,6 +165,9 @@ func (r *reader) refuseUnknownForm(data []byte) error {
 	}
 	if bytes.HasPrefix(data, []byte("/u3+7Q")) || bytes.HasPrefix(data, []byte("MII")) {
 		return r.convert("it is base64 text, as in a secret of Kubernetes", filepath.Ext(r.Path), "", "base64 -d <%s >%s")
+	}
+	if notText != nil {
+		return fmt.Errorf("it is neither a JKS, a PKCS12 nor a PEM file (as PEM: %w)", notText)
 	}
 	return errors.New("it is neither a JKS, a PKCS12 nor a PEM file")
 }

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"gregor/internal/base/pemfile"
 )
 
 func corpusPath(name string) string { return filepath.Join("testdata", "corpus", name) }
@@ -137,7 +139,7 @@ func TestNoStoreTakesUnboundedTimeOrMemory(t *testing.T) {
 	wantError(t, err, "is larger than")
 	_, _, err = Store{Path: t.TempDir()}.Keys()
 	wantError(t, err, "not a regular file")
-	_, _, err = Store{Certificates: strings.Repeat("-END X-", maxBlocks)}.Keys()
+	_, _, err = Store{Certificates: strings.Repeat("-END X-", pemfile.MaxBlocks)}.Keys()
 	wantError(t, err, "too many blocks")
 
 	nested := append(bytes.Repeat([]byte{tagSequence, 0x80}, maxDepth+2), make([]byte, 2*(maxDepth+2))...)
@@ -186,7 +188,7 @@ func TestPBES2OfOldJavaIsDecrypted(t *testing.T) {
 		t.Fatal(err)
 	}
 	key.Algorithm.Parameters.FullBytes = marshal(t, key.Algorithm)
-	if _, err := (Store{KeyPassword: "secret"}).reader(true).privateKey(block{data: marshal(t, key)}); err != nil {
+	if _, err := (Store{KeyPassword: "secret"}).reader(true).privateKey(pemfile.Block{Data: marshal(t, key)}); err != nil {
 		t.Error(err)
 	}
 }

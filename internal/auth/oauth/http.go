@@ -13,7 +13,7 @@ import (
 
 	"gregor/internal/auth/proxy"
 	"gregor/internal/auth/tls"
-	"gregor/internal/base/properties"
+	"gregor/internal/base/charset"
 	"gregor/internal/base/userfile"
 )
 
@@ -122,14 +122,13 @@ func readFile(u *url.URL) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	text, err := properties.Decode(data)
+	text, err := charset.Decode(data)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	return text, nil
 }
 
-// readText reads text in any of the usual encodings, with or without a byte order mark.
 func readText(r io.Reader) (string, error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxResponseBytes+1))
 	if err != nil {
@@ -138,5 +137,5 @@ func readText(r io.Reader) (string, error) {
 	if len(b) > maxResponseBytes {
 		return "", errors.New("it has more than 1 MB")
 	}
-	return properties.Decode(b)
+	return charset.Decode(b)
 }

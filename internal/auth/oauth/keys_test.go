@@ -215,7 +215,7 @@ func inUTF16(text string, order binary.AppendByteOrder) string {
 func asSaved(text string) []string {
 	const mark = "\ufeff"
 	return []string{text + "\n", mark + text + "\r\n", "\r" + text + "\r", inUTF16(mark+text+"\r\n", binary.LittleEndian),
-		inUTF16(mark+text, binary.BigEndian), inUTF16(text, binary.LittleEndian)}
+		inUTF16(mark+text, binary.BigEndian)}
 }
 
 func TestFilesAndAnswersAreReadAsPeopleSaveThem(t *testing.T) {

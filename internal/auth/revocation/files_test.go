@@ -32,7 +32,6 @@ func TestFilesAreReadAsPeopleSaveThem(t *testing.T) {
 		"CRLF":                 {bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))},
 		"CR":                   {bytes.ReplaceAll(text, []byte("\n"), []byte("\r"))},
 		"UTF-16":               {utf16},
-		"UTF-16 after ASCII":   {other, utf16},
 		"indented":             {bytes.ReplaceAll(text, []byte("\n"), []byte(" \n\t  "))},
 		"joined with marks":    {[]byte(mark), other, []byte(mark), text},
 		"joined without a gap": {bytes.TrimSpace(other), text},
@@ -51,14 +50,15 @@ func TestFilesThatCannotBeUsedAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	for path, want := range map[string]string{
-		filepath.Join(t.TempDir(), "none"):          kit.NotFound,
-		t.TempDir():                                 "has no revocation list",
-		tempFile(t):                                 "has no revocation list",
-		tempFile(t, ca.cert.Raw):                    "has no revocation list",
-		tempFile(t, list[:len(list)-1]):             "damaged",
-		tempFile(t, asPEM(list), asPEM(list)[:100]): "damaged",
-		filepath.Dir(tempFile(t, []byte("<html>"))): "ca.crl",
-		tempFile(t, asPEM(list)[100:], asPEM(list)): "damaged",
+		filepath.Join(t.TempDir(), "none"):                     kit.NotFound,
+		t.TempDir():                                            "has no revocation list",
+		tempFile(t):                                            "has no revocation list",
+		tempFile(t, ca.cert.Raw):                               "has no revocation list",
+		tempFile(t, list[:len(list)-1]):                        "damaged",
+		tempFile(t, asPEM(list), asPEM(list)[:100]):            "damaged",
+		filepath.Dir(tempFile(t, []byte("<html>"))):            "ca.crl",
+		tempFile(t, asPEM(list)[100:], asPEM(list)):            "damaged",
+		tempFile(t, asPEM(list), []byte("\xff\xfe-\x00-\x00")): "zero byte",
 		huge: "128 MB",
 	} {
 		_, err := newChecker(io.Discard, revocation.Options{}, at(path))

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -13,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"gregor/internal/base/pemfile"
 
 	"golang.org/x/crypto/cryptobyte"
 	der "golang.org/x/crypto/cryptobyte/asn1"
@@ -132,31 +133,26 @@ func splitDER(data []byte) (encoded [][]byte, err error) {
 	return encoded, nil
 }
 
-// splitPEM decodes the CRL blocks in PEM text, with any line endings and indentation. It avoids
-// encoding/pem, which silently skips damaged blocks.
-func splitPEM(text []byte) (encoded [][]byte, err error) {
-	if bytes.IndexByte(text, 0) >= 0 {
-		// Zero bytes suggest that the file, or part of it, is UTF-16. PEM has only ASCII
-		// characters, so dropping the zeros converts it to ASCII.
-		text = bytes.ReplaceAll(text, []byte{0}, nil)
+// splitPEM decodes the CRL blocks of a file. A block that is commented out counts too, so that no
+// certificate is let in by mistake.
+func splitPEM(data []byte) (encoded [][]byte, err error) {
+	const label = "X509 CRL"
+	blocks, err := pemfile.Read(data)
+	// A directory may hold other binary files, but a CRL among zero bytes must not be skipped.
+	if err != nil && bytes.Contains(bytes.ReplaceAll(data, []byte{0}, nil), []byte(label)) {
+		return nil, err
 	}
-	const kind = " X509 CRL"
-	markers := bytes.Count(text, []byte("-BEGIN"+kind)) + bytes.Count(text, []byte("-END"+kind))
-	if markers == 0 {
-		return nil, errNoList
-	}
-	for 2*len(encoded) < markers {
-		_, rest, _ := bytes.Cut(text, []byte("-----BEGIN"+kind+"-----"))
-		body, rest, complete := bytes.Cut(rest, []byte("-----END"+kind+"-----"))
-		if bytes.ContainsAny(body, " \t") {
-			body = bytes.Join(bytes.Fields(body), nil)
+	for _, b := range blocks {
+		if b.Label != label {
+			continue
 		}
-		one, err := base64.StdEncoding.AppendDecode(nil, body)
-		if err != nil || !complete {
+		if b.Err != nil {
 			return nil, errMalformed
 		}
-		encoded = append(encoded, one)
-		text = rest
+		encoded = append(encoded, b.Data)
+	}
+	if len(encoded) == 0 {
+		return nil, errNoList
 	}
 	return encoded, nil
 }

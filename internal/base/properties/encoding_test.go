@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf16"
+
+	"gregor/internal/base/charset"
 )
 
 const sample = "# Größe\nlog.dirs=/data/Übung,\\\r\n  /data/b\nnode.id=7"
@@ -34,15 +36,11 @@ func latin1Of(text string) []byte {
 func TestAllEncodingsYieldTheSameProperties(t *testing.T) {
 	want := map[string]string{"log.dirs": "/data/Übung,/data/b", "node.id": "7"}
 	for name, data := range map[string][]byte{
-		"UTF-8":                   []byte(sample),
-		"UTF-8 with a mark":       []byte("\ufeff" + sample),
-		"ISO 8859-1":              latin1Of(sample),
-		"UTF-16LE with a mark":    utf16Of(sample, binary.LittleEndian, true),
-		"UTF-16BE with a mark":    utf16Of(sample, binary.BigEndian, true),
-		"UTF-16LE without a mark": utf16Of(sample, binary.LittleEndian, false),
-		"UTF-16BE without a mark": utf16Of(sample, binary.BigEndian, false),
-		"UTF-16LE, CRLF, no mark": utf16Of(strings.ReplaceAll(strings.ReplaceAll(sample, "\r\n", "\n"), "\n", "\r\n"),
-			binary.LittleEndian, false),
+		"UTF-8":                    []byte(sample),
+		"UTF-8 with a mark":        []byte("\ufeff" + sample),
+		"ISO 8859-1":               latin1Of(sample),
+		"UTF-16LE with a mark":     utf16Of(sample, binary.LittleEndian, true),
+		"UTF-16BE with a mark":     utf16Of(sample, binary.BigEndian, true),
 		"ISO 8859-1 and only CRs":  latin1Of(strings.ReplaceAll(strings.ReplaceAll(sample, "\r\n", "\n"), "\n", "\r")),
 		"an escape of the old way": []byte(strings.ReplaceAll(sample, "Ü", `\u00dc`)),
 	} {
@@ -59,11 +57,11 @@ func TestMalformedFilesAreRefused(t *testing.T) {
 		err  error
 		want string
 	}{
-		"a backslash before u": {[]byte("a=1\n\n# x\nlog.dirs=C:\\\n  \\users"), ErrSyntax, "line 4: "},
-		"zeros at the end":     {[]byte("a=1\nb=2\n\x00\x00\x00\x00"), ErrEncoding, "line 3: "},
-		"half a character":     {utf16Of(sample, binary.LittleEndian, true)[:51], ErrEncoding, "UTF-16"},
-		"UTF-32":               {[]byte("\xff\xfe\x00\x00a\x00\x00\x00"), ErrEncoding, "line 1: "},
-		"zeros only":           {make([]byte, 40), ErrEncoding, "line 1: "},
+		"a backslash before u":  {[]byte("a=1\n\n# x\nlog.dirs=C:\\\n  \\users"), ErrSyntax, "line 4: "},
+		"zeros at the end":      {[]byte("a=1\nb=2\n\x00\x00\x00\x00"), charset.ErrZeroByte, "line 3: "},
+		"UTF-16 without a mark": {utf16Of(sample, binary.LittleEndian, false), charset.ErrZeroByte, "line 1: "},
+		"UTF-32":                {[]byte("\xff\xfe\x00\x00a\x00\x00\x00"), charset.ErrZeroByte, "line 1: "},
+		"zeros only":            {make([]byte, 40), charset.ErrZeroByte, "line 1: "},
 	} {
 		props, err := Parse(c.data)
 		if !errors.Is(err, c.err) || !strings.Contains(err.Error(), c.want) {

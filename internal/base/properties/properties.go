@@ -18,7 +18,7 @@ var ErrSyntax = errors.New("not a properties file")
 // Parse returns the keys and their values. If a key occurs twice, the last value wins. Blanks at
 // the end of a value are part of it, as in Java, and a line such as "=x" has the key "".
 //
-// The error wraps [ErrSyntax] or [ErrEncoding] and names the line.
+// The error wraps [ErrSyntax] or is that of [Decode], and names the line.
 func Parse(data []byte) (map[string]string, error) {
 	pairs, err := ParseInOrder(data)
 	if err != nil {

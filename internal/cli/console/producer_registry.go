@@ -9,8 +9,8 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"unicode/utf8"
 
+	"gregor/internal/base/charset"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	registry "gregor/internal/registry/client"
@@ -73,8 +73,8 @@ func (r *encodingReader) Next() (*kgo.Record, error) {
 }
 
 func (r *encodingReader) parse(line []byte) (*kgo.Record, error) {
-	if !utf8.Valid(line) {
-		return nil, fmt.Errorf("line %d is not valid UTF-8; save the input as UTF-8", r.lines.number)
+	if err := charset.Check(line); err != nil {
+		return nil, fmt.Errorf("line %d: %w; save the input as UTF-8", r.lines.number, err)
 	}
 	record, err := r.lines.parse(line)
 	if err != nil {

@@ -32,7 +32,6 @@ func TestOffsetFilesFromSpreadsheetsAreAccepted(t *testing.T) {
 		"a byte-order mark":        "\ufeff" + plain,
 		"UTF-16":                   utf16Text("\ufeff"+plain, binary.LittleEndian),
 		"UTF-16, big endian":       utf16Text("\ufeff"+plain, binary.BigEndian),
-		"UTF-16 without a mark":    utf16Text(plain, binary.LittleEndian),
 		"Excel's Unicode text":     utf16Text("\ufefft1\t0\t7\r\nt1\t1\t8\r\n", binary.LittleEndian),
 		"semicolons":               "t1;0;7\r\nt1;1;8\r\n",
 		"a separator that is said": "sep=;\r\nt1;0;7\r\nt1;1;8\r\n",

@@ -3,7 +3,6 @@ package pod
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"gregor/internal/base/pemfile"
 )
 
 // object has the fields that a pod needs of a Node or a Service.
@@ -46,8 +47,10 @@ func openAPIServer(accountDir string) (*apiServer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w; mount the files of the service account there", err)
 	}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(authority)
+	roots, err := pemfile.Authorities(authority)
+	if err != nil {
+		return nil, fmt.Errorf("ca.crt in %s: %w", accountDir, err)
+	}
 	return &apiServer{
 		url:       "https://" + net.JoinHostPort(host, port) + "/api/v1/",
 		tokenFile: filepath.Join(accountDir, "token"),

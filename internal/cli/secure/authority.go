@@ -4,14 +4,15 @@ import (
 	"crypto/ecdsa"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"gregor/internal/auth/tls/issue"
+	"gregor/internal/base/pemfile"
 )
 
 // nodeName is the common name in the certificates of all nodes. That one principal is a super user,
@@ -39,15 +40,11 @@ func readAuthority(dir string) (*authority, error) {
 		return nil, err
 	}
 	file := filepath.Join(dir, "ca.key")
-	text, err := os.ReadFile(file)
+	der, err := readBlock(file, "PRIVATE KEY")
 	if err != nil {
 		return nil, err
 	}
-	block, _ := pem.Decode(text)
-	if block == nil {
-		return nil, fmt.Errorf("%s has no private key in PEM", file)
-	}
-	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
+	key, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
@@ -60,16 +57,27 @@ func readAuthority(dir string) (*authority, error) {
 
 // readCertificate reads the first certificate in a file.
 func readCertificate(file string) (*x509.Certificate, error) {
+	der, err := readBlock(file, "CERTIFICATE")
+	if err != nil {
+		return nil, err
+	}
+	return x509.ParseCertificate(der)
+}
+
+// readBlock returns the first PEM block with a label in a file.
+func readBlock(file, label string) ([]byte, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			return x509.ParseCertificate(block.Bytes)
-		}
+	contents, err := pemfile.Contents(text, label)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
-	return nil, fmt.Errorf("%s has no certificate in PEM", file)
+	if len(contents) == 0 {
+		return nil, fmt.Errorf("%s has no %s in PEM", file, strings.ToLower(label))
+	}
+	return contents[0], nil
 }
 
 // issue creates a node's key and certificate, and returns them as a PEM key store.

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 
+	"gregor/internal/base/charset"
 	"gregor/internal/registry/decide"
 )
 
@@ -34,7 +35,7 @@ func (c *call) decodeBody(into any) error {
 	if err != nil {
 		return err
 	}
-	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\uFEFF")))
+	body = bytes.TrimSpace(charset.FollowMark(body))
 	if len(body) == 0 || string(body) == "null" {
 		return decide.Errorf(http.StatusUnprocessableEntity, "The request needs a JSON object as its body.")
 	}

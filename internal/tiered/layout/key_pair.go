@@ -5,10 +5,11 @@ import (
 	"crypto/rsa"
 	"crypto/sha3"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"strings"
+
+	"gregor/internal/base/pemfile"
 )
 
 // minKeyBits is the size of the smallest RSA key that can encrypt a segment's data key, given the
@@ -73,26 +74,29 @@ func (k KeyPair) Unwrap(wrapped []byte) (dataKey []byte, err error) {
 	return rsa.DecryptOAEP(sha3.New512(), nil, k.private, wrapped, nil)
 }
 
-// parsePublicKey parses an RSA public key. Like Aiven's plugin, it ignores the label of the PEM
-// block.
 func parsePublicKey(text []byte) (*rsa.PublicKey, error) {
-	if block, _ := pem.Decode(text); block != nil {
-		key, _ := x509.ParsePKIXPublicKey(block.Bytes)
-		if public, ok := key.(*rsa.PublicKey); ok {
-			return public, nil
-		}
-	}
-	return nil, errors.New("the public key is not an RSA key in PEM format (BEGIN PUBLIC KEY)")
+	return parseKey[*rsa.PublicKey](text, x509.ParsePKIXPublicKey, "the public key is not an RSA key in PEM format (BEGIN PUBLIC KEY)")
 }
 
 func parsePrivateKey(text []byte) (*rsa.PrivateKey, error) {
-	if block, _ := pem.Decode(text); block != nil {
-		key, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
-		if private, ok := key.(*rsa.PrivateKey); ok {
-			return private, nil
+	return parseKey[*rsa.PrivateKey](text, x509.ParsePKCS8PrivateKey,
+		"the private key is not an RSA key in PKCS #8 PEM format without a password (BEGIN PRIVATE KEY)")
+}
+
+// parseKey returns the first key of a type in a PEM file. Like Aiven's plugin, it ignores the
+// labels of the blocks.
+func parseKey[Key any](text []byte, parse func(der []byte) (any, error), refusal string) (none Key, err error) {
+	contents, err := pemfile.Contents(text, "")
+	if err != nil {
+		return none, fmt.Errorf("%s: %w", refusal, err)
+	}
+	for _, der := range contents {
+		parsed, err := parse(der)
+		if key, ok := parsed.(Key); ok && err == nil {
+			return key, nil
 		}
 	}
-	return nil, errors.New("the private key is not an RSA key in PKCS #8 PEM format without a password (BEGIN PRIVATE KEY)")
+	return none, errors.New(refusal)
 }
 
 // newDataKey generates the encryption key of a new segment, and stores it in the manifest,

@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"gregor/internal/base/backoff"
+	"gregor/internal/base/charset"
 	"gregor/internal/base/jsonfile"
-	"gregor/internal/base/properties"
 	"gregor/internal/base/userfile"
 	"gregor/internal/base/vfs"
 	"gregor/internal/base/words"
@@ -120,7 +120,7 @@ func (f *File) read(path string) error {
 	if err != nil || len(data) == 0 {
 		return err
 	}
-	text, err := properties.Decode(data)
+	text, err := charset.Decode(data)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gregor/internal/base/charset"
 	"gregor/internal/base/userfile"
 )
 
@@ -60,7 +61,7 @@ func (s *sources) readProfile(name string) (map[string]string, error) {
 		if byDefault {
 			path = filepath.Join(home, ".aws", file.base)
 		}
-		text, err := userfile.Read(path, maxTextBytes)
+		data, err := userfile.Read(path, maxTextBytes)
 		// Treat an unreadable file in ~/.aws as missing, because a service often has no access to
 		// its home directory.
 		if errors.Is(err, fs.ErrNotExist) || byDefault && errors.Is(err, fs.ErrPermission) {
@@ -69,8 +70,12 @@ func (s *sources) readProfile(name string) (map[string]string, error) {
 		if err != nil {
 			return nil, unusable("%w", err)
 		}
+		text, err := charset.Decode(data)
+		if err != nil {
+			return nil, unusable("%s %w", path, err)
+		}
 		for _, section := range file.sections {
-			maps.Copy(values, sectionOf(string(text), section))
+			maps.Copy(values, sectionOf(text, section))
 		}
 	}
 	return values, nil
@@ -80,7 +85,7 @@ func (s *sources) readProfile(name string) (map[string]string, error) {
 func sectionOf(text, wanted string) map[string]string {
 	values := map[string]string{}
 	inside := false
-	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(withoutComment(line))
 		if header, ok := strings.CutPrefix(line, "["); ok {
 			header, _, _ = strings.Cut(header, "]")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"gregor/internal/base/charset"
 	"gregor/internal/base/properties"
 	"gregor/internal/base/userfile"
 )
@@ -136,9 +137,13 @@ func (s *sources) fromFile() (Keys, error) {
 
 // readToken reads a file that holds one token, which its issuer replaces from time to time.
 func readToken(path string) (string, error) {
-	text, err := userfile.ReadRegular(path, maxTextBytes)
+	data, err := userfile.ReadRegular(path, maxTextBytes)
 	if err != nil {
 		return "", unusable("reading the token: %w", err)
 	}
-	return strings.TrimSpace(string(text)), nil
+	text, err := charset.Decode(data)
+	if err != nil {
+		return "", unusable("reading the token: %s %w", path, err)
+	}
+	return strings.TrimSpace(text), nil
 }

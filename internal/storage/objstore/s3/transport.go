@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gregor/internal/auth/proxy"
+	"gregor/internal/base/pemfile"
 	"gregor/internal/base/userfile"
 )
 
@@ -38,9 +39,9 @@ func newTransports(o Options) (transports, error) {
 		if err != nil {
 			return transports{}, fmt.Errorf("reading the authorities for S3: %w", err)
 		}
-		roots = x509.NewCertPool()
-		if !roots.AppendCertsFromPEM(text) {
-			return transports{}, fmt.Errorf("%s should have the authorities for S3, but has no certificate in PEM format", o.CAFile)
+		roots, err = pemfile.Authorities(text)
+		if err != nil {
+			return transports{}, fmt.Errorf("%s should have the authorities for S3, but %w", o.CAFile, err)
 		}
 	}
 	direct := &proxy.Routes{}
