@@ -37,17 +37,27 @@ type walker struct {
 	values   int
 }
 
+// fail notes a mistake. It names a typographic character in a value without quotes, because a
+// no-break space after a colon or a dash turns a mapping or a list into such a value.
 func (w *walker) fail(n *yaml.Node, format string, args ...any) {
-	if w.values <= maxValues {
-		w.mistakes = append(w.mistakes, mistake{n.Line, fmt.Sprintf(format, args...)})
+	if w.values > maxValues {
+		return
 	}
+	text := fmt.Sprintf(format, args...)
+	if hint := tool.Lookalike(n.Value); n.Style == 0 && !strings.Contains(text, hint) {
+		text += hint
+	}
+	w.mistakes = append(w.mistakes, mistake{n.Line, text})
 }
 
 // documents parses the text. It leaves out empty documents.
 func (w *walker) documents(text string) (roots []*yaml.Node) {
 	if json.Valid([]byte(text)) {
-		text = strings.NewReplacer(`\\`, `\\`, `\/`, `/`).Replace(text) // The library lacks this escape.
+		return w.jsonDocument(text)
 	}
+	// The library knows only the directive of version 1.1. Both versions mean the same here,
+	// because values are taken as they are written.
+	text = regexp.MustCompile(`(?m)^%YAML[ \t]+1\.2\b`).ReplaceAllString(text, "%YAML 1.1")
 	decoder := yaml.NewDecoder(strings.NewReader(text))
 	for {
 		var document yaml.Node
