@@ -45,12 +45,9 @@ func (o *options) open(ctx context.Context, streams tool.IO, settings run.Option
 		text = streams.Err
 		s.json = streams.Out
 	}
-	// The tool's output normally has its control characters escaped, but the progress bar is drawn
-	// with them. So use the raw stream. Messages are still escaped, by session.say.
-	text = tool.AsIs(text)
 	s.screen = &screen.Screen{Out: text, Terminal: tool.IsTerminal(text), Width: func() int { return tool.Columns(text) }}
 	s.progress.screen = s.screen
-	if s.screen.Terminal && tool.IsTerminal(tool.AsIs(streams.Err)) {
+	if s.screen.Terminal && tool.IsTerminal(streams.Err) {
 		// Print the client's warnings above the progress bar.
 		streams.Err = &screen.LineWriter{Line: s.say}
 	}
@@ -71,7 +68,7 @@ func (o *options) open(ctx context.Context, streams tool.IO, settings run.Option
 }
 
 // say prints text, which may have several lines.
-func (s *session) say(text string) { s.screen.Line(tool.Plain(text)) }
+func (s *session) say(text string) { s.screen.Line(text) }
 
 // watched returns the run options with callbacks that display the progress. showFirst, if not nil,
 // is called with the first plan.

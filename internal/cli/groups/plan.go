@@ -28,7 +28,7 @@ func (f *options) printPlan(io tool.IO, plan []plannedOffset, single bool, layou
 	case f.JSON():
 		return tool.PrintJSON(io.Out, plan)
 	case f.export.Seen():
-		out := tool.AsIs(io.Out)
+		out := tool.ForData(io.Out)
 		for _, p := range plan {
 			if !single {
 				fmt.Fprint(out, csvField(p.Group)+",")

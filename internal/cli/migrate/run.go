@@ -103,7 +103,7 @@ func (g *guide) run(ctx context.Context) error {
 		}
 		fmt.Fprintf(g.io.Failures(), "\nStep %d of %d: %s\n", number, number+len(left)-1, tool.Cell(s.Text))
 		if g.io.JSONOnly {
-			if err := json.NewEncoder(tool.AsIs(g.io.Out)).Encode(s); err != nil {
+			if err := json.NewEncoder(g.io.Out).Encode(s); err != nil {
 				return err
 			}
 		}

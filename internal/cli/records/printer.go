@@ -31,10 +31,7 @@ type printer struct {
 }
 
 func newPrinter(out io.Writer, format string, decoder *codec.Decoder) *printer {
-	if !tool.IsTerminal(tool.AsIs(out)) {
-		out = tool.AsIs(out)
-	}
-	return &printer{out: out, format: format, decoder: decoder}
+	return &printer{out: tool.ForData(out), format: format, decoder: decoder}
 }
 
 func (p *printer) print(r *scan.Record, key, value *codec.Part) error {

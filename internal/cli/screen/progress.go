@@ -28,7 +28,6 @@ type Progress struct {
 
 // NewProgress returns a Progress that writes to a terminal or a log. The caller must call End.
 func NewProgress(to io.Writer) *Progress {
-	to = tool.AsIs(to)
 	p := &Progress{interval: logInterval}
 	p.screen = Screen{Out: to, Terminal: tool.IsTerminal(to), Width: func() int { return tool.Columns(to) }}
 	if p.screen.Terminal {

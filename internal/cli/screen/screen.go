@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"sync"
+
+	"gregor/internal/cli/tool"
 )
 
 // Screen prints lines of output above a status line. On a terminal the status is redrawn in place.
@@ -46,7 +48,7 @@ func (s *Screen) SetStatus(text string) {
 
 func (s *Screen) erase() {
 	if s.shown {
-		fmt.Fprint(s.Out, "\r\x1b[K")
+		fmt.Fprint(tool.AsIs(s.Out), "\r\x1b[K")
 		s.shown = false
 	}
 }

@@ -53,8 +53,8 @@ type Command struct {
 
 	// Build declares the command's flags, and returns its action. Build is nil if Run is set.
 	Build func(f *Flags) Action
-	// Raw disables the escaping of control characters, for tools that print record data or draw on
-	// the terminal.
+	// Raw is for tools that print the data of records. Their control characters are escaped only on
+	// a terminal.
 	Raw bool
 	// NoArgs lets the command run without arguments. Other commands print their help in that case,
 	// as Kafka's tools do.
@@ -95,9 +95,11 @@ func (c Command) Exec(ctx context.Context, args []string, io IO) int {
 		}
 		return c.Run(ctx, args, io)
 	}
-	if !c.Raw {
-		io = io.plain()
+	protect := Escaping
+	if c.Raw {
+		protect = ForData
 	}
+	io.Out, io.Err = protect(io.Out), protect(io.Err)
 	f := newFlags(c)
 	action := c.Build(f)
 	err := f.parse(args)

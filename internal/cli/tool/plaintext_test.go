@@ -3,6 +3,7 @@ package tool_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"gregor/internal/cli/tool"
@@ -29,5 +30,27 @@ func TestNamesStayText(t *testing.T) {
 	_, _, errs = tooltest.Run(t, c, "")
 	if errs != "no group \u009b2J\x7f\n" {
 		t.Errorf("%q", errs)
+	}
+}
+
+func TestNothingMovesTheCursorOrTurnsTheTextAround(t *testing.T) {
+	for text, want := range map[string]string{
+		"9000\r1\r\r\n":                     `9000\u000d1\u000d` + "\r\n",
+		"a\u202eb\u2066c\u2069\u200f\u061c": `a\u202eb\u2066c\u2069\u200f\u061c`,
+		"\u009b2J\x9b2J\u0085\b\v":          `\u009b2J\u009b2J\u0085\u0008\u000b`,
+		"שלום\t€👩\u200d🚀 K\xf6ln\n":         "שלום\t€👩\u200d🚀 K\xf6ln\n",
+	} {
+		for cut := range len(text) { // A buffered writer can split the text anywhere.
+			var out strings.Builder
+			w := tool.Escaping(&out)
+			fmt.Fprint(w, text[:cut])
+			fmt.Fprint(w, text[cut:])
+			if out.String() != want {
+				t.Errorf("%q, split after %d bytes, gives %q, want %q", text, cut, &out, want)
+			}
+		}
+	}
+	if got, want := tool.Cell("a\r\n\u202e"), `a\u000d\u000a\u202e`; got != want {
+		t.Errorf("a cell is %q, want %q", got, want)
 	}
 }

@@ -6,7 +6,7 @@ import "os"
 
 // IsTerminal reports whether a reader or writer is a terminal.
 func IsTerminal(v any) bool {
-	f, ok := v.(*os.File)
+	f, ok := fileOf(v)
 	if !ok {
 		return false
 	}

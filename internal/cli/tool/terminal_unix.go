@@ -12,7 +12,7 @@ import (
 
 // IsTerminal reports whether a reader or writer is a terminal.
 func IsTerminal(v any) bool {
-	f, ok := v.(*os.File)
+	f, ok := fileOf(v)
 	if !ok {
 		return false
 	}
@@ -22,7 +22,7 @@ func IsTerminal(v any) bool {
 
 // Columns returns the width of the terminal at the other end of a writer, 80 when it is not known.
 func Columns(v any) int {
-	if f, ok := v.(*os.File); ok {
+	if f, ok := fileOf(v); ok {
 		if size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ); err == nil && size.Col > 0 {
 			return int(size.Col)
 		}

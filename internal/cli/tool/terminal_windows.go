@@ -9,7 +9,7 @@ import (
 // IsTerminal reports whether a reader or writer is a console. It also makes the console interpret
 // colours and cursor movements, which the window of cmd.exe would otherwise print as text.
 func IsTerminal(v any) bool {
-	f, ok := v.(*os.File)
+	f, ok := fileOf(v)
 	var mode uint32
 	if !ok || windows.GetConsoleMode(windows.Handle(f.Fd()), &mode) != nil {
 		return false
@@ -19,7 +19,7 @@ func IsTerminal(v any) bool {
 
 // Columns returns the width of the console that v writes to, or 80 if that is unknown.
 func Columns(v any) int {
-	f, ok := v.(*os.File)
+	f, ok := fileOf(v)
 	var info windows.ConsoleScreenBufferInfo
 	if !ok || windows.GetConsoleScreenBufferInfo(windows.Handle(f.Fd()), &info) != nil {
 		return 80

@@ -72,7 +72,7 @@ type result struct {
 
 func play(ctx context.Context, command tool.IO, scripts []string, at place, short, keep, json bool) error {
 	began := time.Now()
-	out := command.Out
+	out := tool.AsIs(command.Out) // The tutorial has colours, and prints only its own records.
 	if json {
 		out = io.Discard
 	}

@@ -35,16 +35,16 @@ func newLineEditor(s *shell, interrupt func()) (e *lineEditor, restore func()) {
 	e = &lineEditor{terminal: term.NewTerminal(struct {
 		io.Reader
 		io.Writer
-	}{newKeyboard(in, interrupt), s.io.Out}, "")}
+	}{newKeyboard(in, interrupt), tool.AsIs(s.io.Out)}, "")}
 	if width, height, err := term.GetSize(int(in.Fd())); err == nil && width > 0 {
 		_ = e.terminal.SetSize(width, height)
 	}
 	e.terminal.AutoCompleteCallback = s.complete
 	out, errs := s.io.Out, s.io.Err
 	s.mu.Lock()
-	s.io.Out = e.terminal
+	s.io.Out = tool.Escaping(e.terminal)
 	if tool.IsTerminal(errs) {
-		s.io.Err = e.terminal
+		s.io.Err = tool.Escaping(e.terminal)
 	}
 	s.mu.Unlock()
 	return e, func() {

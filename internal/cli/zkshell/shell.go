@@ -160,6 +160,7 @@ func run(ctx context.Context, args []string, io tool.IO) int {
 		fmt.Fprintf(io.Err, "Error: %v\nUSAGE: zookeeper-shell zookeeper_host:port[/path] [-zk-tls-config-file file] [args...]\n", err)
 		return 1
 	}
+	io.Out, io.Err = tool.ForData(io.Out), tool.ForData(io.Err)
 	s := &shell{io: io, flags: f, server: f.server, watches: true, quiet: f.output != ""}
 	if s.dialer, err = newDialer(f.tlsFile); err != nil {
 		fmt.Fprintln(io.Err, "Error:", err)
