@@ -6,6 +6,7 @@ import (
 
 	"gregor/internal/base/health"
 	"gregor/internal/metadata/backupwire"
+	"gregor/internal/metadata/schemausage"
 	"gregor/internal/metadata/trash"
 	"gregor/internal/network/refusal"
 	"gregor/internal/network/server"
@@ -54,6 +55,9 @@ func (b *Broker) describeCluster(ctx context.Context, r *server.Request) {
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = b.caller(r).ClusterOperations()
 	}
+	if schemausage.IsAsked(req) {
+		b.whereSchemasAre(r).Put(resp)
+	}
 	if trash.AsksForList(req) {
 		b.listTrash(r, resp)
 	}
@@ -76,6 +80,14 @@ func (b *Broker) describeCluster(ctx context.Context, r *server.Request) {
 		return
 	}
 	r.Reply(resp)
+}
+
+func (b *Broker) whereSchemasAre(r *server.Request) schemausage.Answer {
+	topic := b.config.Load().String("schema.registry.topic")
+	if b.image().Topic(topic) == nil {
+		return schemausage.Answer{}
+	}
+	return schemausage.Answer{Topic: topic, MayRead: b.caller(r).Sees(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, topic)}
 }
 
 // replyWithProblems adds this broker's health problems to resp for `gregor doctor`, and sends resp.

@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
+	"gregor/internal/admin/records/scan"
+	"gregor/internal/admin/records/stored"
 	"gregor/internal/cli/tool"
 	registry "gregor/internal/registry/client"
 
@@ -27,7 +30,8 @@ func NewTarget(f *tool.Flags) *Target {
 	t.connection.isTarget = true
 	t.connection.Bootstrap.Help += " With nothing set: " + defaultBootstrap + "."
 	t.registry = f.String("registry", "url,...", "The schema registry. Without this option: "+RegistryURLKey+
-		" of --command-config, or that of the profile. With nothing set: "+DefaultRegistryURL+".")
+		" of --command-config, or that of the profile. Otherwise the schemas are read from their topic in the cluster. "+
+		"With nothing set, also: "+DefaultRegistryURL+".")
 	return t
 }
 
@@ -72,6 +76,18 @@ func (d *Destination) Registry(warnings io.Writer) (*registry.Client, error) {
 		return nil, err
 	}
 	return Registry(props, warnings)
+}
+
+// OrStored returns the result of [Destination.Registry] if the user has named that registry. If
+// not, it prefers the schemas that are stored in the cluster, which can only be read. After an
+// error it returns the given registry.
+func (d *Destination) OrStored(ctx context.Context, given *registry.Client, kafka *kgo.Client, patience time.Duration,
+) (*registry.Client, error) {
+	if given != nil && !d.IsDefault {
+		return given, nil
+	}
+	own, err := stored.Registry(ctx, scan.Through(kafka), patience)
+	return cmp.Or(own, given), err
 }
 
 func (d *Destination) registrySettings(warnings io.Writer) (map[string]string, error) {

@@ -4,11 +4,13 @@ package dump
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"gregor/internal/admin/records/dump"
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/admin/records/stored"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/screen"
 	"gregor/internal/cli/tool"
@@ -55,14 +57,21 @@ func (o options) connect(ctx context.Context, streams tool.IO, d *client.Destina
 	if err != nil {
 		return t, nil, err
 	}
-	if d.IsDefault {
-		t.ForgetAbsentRegistry(ctx)
-	}
 	kafka, hangUp, err := d.Dial(ctx, streams, o.command)
 	if err != nil {
 		return t, nil, err
 	}
 	t.Cluster = scan.Through(kafka)
+	if o.command == "dump" && !t.NoSchemas { // A load must be able to register schemas.
+		t.Registry, err = d.OrStored(ctx, t.Registry, kafka, patience)
+	}
+	if err != nil && !errors.Is(err, stored.ErrDenied) {
+		hangUp()
+		return t, nil, err
+	}
+	if d.IsDefault {
+		t.ForgetAbsentRegistry(ctx)
+	}
 	return t, hangUp, nil
 }
 

@@ -110,8 +110,12 @@ func TestSampleOfFormat1IsLoaded(t *testing.T) {
 func TestRecordsNeverSilentlyNameAWrongSchema(t *testing.T) {
 	from, to, file := startWithRegistry(t), startOccupied(t), newPath(t)
 	from.fillOrders()
-	from.dump("orders", file).exits(0, "WARN The dump has no schema for 3 keys or values", "--registry")
-	to.load("unknown", file, "--registry", to.url).exits(0, "WARN The dump has no schema for 3")
+	from.dump("orders", file).exits(0, "4 schemas", "!WARN")
+	to.load("found", file).exits(1, "--registry", "--no-schemas")
+	bare, bareFile := startBroker(t), newPath(t)
+	bare.load("orders", file, "--no-schemas").exits(0)
+	bare.dump("orders", bareFile).exits(0, "WARN The dump has no schema for 3 keys or values", "--registry")
+	to.load("unknown", bareFile, "--registry", to.url).exits(0, "WARN The dump has no schema for 3")
 
 	to.load("copy", sample).exits(1, "--registry", "--no-schemas")
 	to.register("copy-value", `"boolean"`)
@@ -146,6 +150,15 @@ func TestALongIsNotTakenForAPaddedRecord(t *testing.T) {
 	from.dump("orders", file, "--registry", from.url).exits(0, "0 schemas")
 	to.load("copy", file, "--registry", to.url).exits(0)
 	to.has("copy", 0, long)
+}
+
+func TestAGuessNeverDecidesWhetherAnIDIsReplaced(t *testing.T) {
+	s := startWithRegistry(t)
+	s.create("orders", 1, "retention.ms", "-1")
+	s.produce("orders", 0, batchOf(record.None, record.Record{Key: prefixed(s.register("names-value", `"string"`), "\x04ab")}))
+	s.dump("orders", newPath(t)).exits(1, "may be binary numbers", "--no-schemas", "subject orders-key")
+	s.register("orders-key", `"string"`)
+	s.dump("orders", newPath(t)).exits(0, "1 schema)")
 }
 
 func TestSchemasOfOtherSubjectsAreCarriedToo(t *testing.T) {

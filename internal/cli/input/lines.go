@@ -13,12 +13,20 @@ import (
 type Lines struct {
 	in          *bufio.Reader
 	maxBytes    int
+	lineEnd     func(data []byte) int
 	afterReturn bool
 }
 
 // NewLines returns a reader of lines of at most maxBytes.
 func NewLines(in io.Reader, maxBytes int) *Lines {
-	return &Lines{in: bufio.NewReaderSize(in, 64<<10), maxBytes: maxBytes}
+	return &Lines{in: bufio.NewReaderSize(in, 64<<10), maxBytes: maxBytes, lineEnd: lineEnd}
+}
+
+// NewRawLines is like [NewLines], but a line ends only at \n.
+func NewRawLines(in io.Reader, maxBytes int) *Lines {
+	lines := NewLines(in, maxBytes)
+	lines.lineEnd = func(data []byte) int { return bytes.IndexByte(data, '\n') }
+	return lines
 }
 
 // Next returns a copy of the next line without its ending, or io.EOF. The last line needs no
@@ -38,7 +46,7 @@ func (l *Lines) Next() ([]byte, error) {
 		if l.afterReturn && data[0] == '\n' {
 			start = 1
 		}
-		end := start + lineEnd(data[start:])
+		end := start + l.lineEnd(data[start:])
 		isComplete := end >= start
 		if !isComplete {
 			end = len(data)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gregor/internal/admin/records/codec"
+	"gregor/internal/base/charset"
 	"gregor/internal/protocol/record"
 )
 
@@ -49,11 +50,11 @@ func (b *builder) build(ctx context.Context, text []byte) (*line, error) {
 	}
 	l := &line{partition: b.partition(draft), Record: record.Record{Timestamp: b.timestamp(draft), Headers: b.headers(draft)}}
 	r := &l.Record
-	r.Key, err = b.keys.encode(ctx, draft.Key, r)
+	r.Key, err = b.keys.encode(ctx, draft.Key, draft.IsCopy && !b.flags.key.Seen(), r)
 	if err != nil {
 		return nil, err
 	}
-	r.Value, err = b.values.encode(ctx, draft.Value, r)
+	r.Value, err = b.values.encode(ctx, draft.Value, draft.IsCopy, r)
 	if err != nil {
 		return nil, err
 	}
@@ -64,8 +65,13 @@ func (b *builder) build(ctx context.Context, text []byte) (*line, error) {
 }
 
 func (b *builder) read(text []byte) (codec.Draft, error) {
-	if b.flags.input.Value() == "json" {
+	switch b.flags.input.Value() {
+	case "json":
 		return codec.ParseLine(text, time.Now())
+	case "text":
+		if err := charset.Check(text); err != nil {
+			return codec.Draft{}, fmt.Errorf("%w; save the file as UTF-8, or give --input raw to write its bytes as they are", err)
+		}
 	}
 	draft := codec.Draft{Partition: anyPartition, Value: codec.Typed{Text: text}}
 	if !b.flags.separator.Seen() {

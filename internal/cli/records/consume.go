@@ -10,9 +10,11 @@ import (
 
 	"gregor/internal/admin/records/codec"
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/admin/records/stored"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
+	registry "gregor/internal/registry/client"
 	"gregor/internal/registry/serde"
 )
 
@@ -78,7 +80,21 @@ func (o consumeFlags) run(ctx context.Context, io tool.IO, topic string) error {
 	if err != nil {
 		return err
 	}
-	decoder, err := o.newDecoder(ctx, io, destination, topic)
+	registry, err := destination.Registry(io.Err)
+	if err != nil {
+		return err
+	}
+	kafka, closeClient, err := destination.Dial(ctx, io, "consume")
+	if err != nil {
+		return err
+	}
+	defer closeClient()
+	// After a denial, the first record that needs a schema asks for --registry.
+	registry, err = destination.OrStored(ctx, registry, kafka, patience)
+	if err != nil && !errors.Is(err, stored.ErrDenied) {
+		return err
+	}
+	decoder, err := o.newDecoder(ctx, registry, topic)
 	if err != nil {
 		return err
 	}
@@ -87,11 +103,6 @@ func (o consumeFlags) run(ctx context.Context, io tool.IO, topic string) error {
 	if destination.IsDefault {
 		decoder.AllowAbsentRegistry()
 	}
-	kafka, closeClient, err := destination.Dial(ctx, io, "consume")
-	if err != nil {
-		return err
-	}
-	defer closeClient()
 	c := &consumer{query: q, decoder: decoder, printer: newPrinter(io.Out, o.output.Value(), decoder), uncommitted: o.uncommitted.Seen()}
 	c.gaps = gaps{log: io.Err, beforeWarning: c.printer.flush, filter: q.filter, hasGuessed: map[string]bool{}}
 	c.gaps.printsKeys = o.output.Value() != "text"
@@ -113,14 +124,10 @@ func (o consumeFlags) run(ctx context.Context, io tool.IO, topic string) error {
 	return cmp.Or(err, c.printer.flush(), c.gaps.result())
 }
 
-func (o consumeFlags) newDecoder(ctx context.Context, io tool.IO, d *client.Destination, topic string) (*codec.Decoder, error) {
-	registry, err := d.Registry(io.Err)
-	if err != nil {
-		return nil, err
-	}
+func (o consumeFlags) newDecoder(ctx context.Context, source *registry.Client, topic string) (*codec.Decoder, error) {
 	var schemas *serde.Serde
-	if registry != nil {
-		schemas = serde.New(registry)
+	if source != nil {
+		schemas = serde.New(source)
 	}
 	return codec.NewDecoder(ctx, schemas, topic, o.keyAs.Value(), o.valueAs.Value())
 }
@@ -181,7 +188,14 @@ func (c *consumer) matches(r *scan.Record) (bool, error) {
 	if c.filter == nil {
 		return true, nil
 	}
-	return c.filter.Match(r, c.key, c.value)
+	isMatch, err := c.filter.Match(r, c.key, c.value)
+	if err != nil {
+		return false, err
+	}
+	if name := c.filter.DecidedByGuess(r, &c.key, &c.value, isMatch); name != "" {
+		c.gaps.decidedByGuess(r, name)
+	}
+	return isMatch, nil
 }
 
 func (c *consumer) decode(r *scan.Record) {

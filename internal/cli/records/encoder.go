@@ -10,20 +10,23 @@ import (
 	"gregor/internal/cli/client"
 	"gregor/internal/protocol/record"
 	"gregor/internal/registry/framing"
+	"gregor/internal/registry/serde"
 )
 
 // encoder encodes the keys, or the values, of the input.
 type encoder struct {
 	formatFlags
-	subject string
-	header  string // header is the name of the header that can name the schema.
-	schemas *schemas
+	topic, subject string
+	inRecord       func(topic string, data []byte, headers []record.Header) serde.Part
+	header         string // header is the name of the header that can name the schema.
+	schemas        *schemas
 }
 
 func newEncoder(flags formatFlags, topic string, s *schemas) *encoder {
-	e := &encoder{formatFlags: flags, subject: topic + "-" + flags.part, header: framing.ValueHeader, schemas: s}
+	e := &encoder{formatFlags: flags, topic: topic, subject: topic + "-" + flags.part, schemas: s}
+	e.header, e.inRecord = framing.ValueHeader, serde.Value
 	if flags.part == "key" {
-		e.header = framing.KeyHeader
+		e.header, e.inRecord = framing.KeyHeader, serde.Key
 	}
 	return e
 }
@@ -52,8 +55,14 @@ func (e *encoder) formatOf(ctx context.Context, t codec.Typed) (string, error) {
 	return "text", nil
 }
 
+// isChosen reports whether an option says how to encode.
+func (e *encoder) isChosen() bool {
+	return e.as.Value() != codec.Auto || e.schema.Seen() || e.message.Seen()
+}
+
 // encode returns the bytes of a key or value. It corrects the header of r that names the schema.
-func (e *encoder) encode(ctx context.Context, t codec.Typed, r *record.Record) ([]byte, error) {
+// Only an option can give a copy other bytes than its original.
+func (e *encoder) encode(ctx context.Context, t codec.Typed, isCopy bool, r *record.Record) ([]byte, error) {
 	if t.Text == nil {
 		return nil, nil
 	}
@@ -61,31 +70,47 @@ func (e *encoder) encode(ctx context.Context, t codec.Typed, r *record.Record) (
 	if err != nil {
 		return nil, err
 	}
-	count := len(r.Headers)
-	if format == "schema" || t.Format == "schema" {
-		r.Headers = slices.DeleteFunc(r.Headers, func(h record.Header) bool { return h.Key == e.header })
+	isCopy = isCopy && !e.isChosen()
+	switch {
+	case format == "schema" && isCopy && t.Format != "schema":
+		return nil, fmt.Errorf("the %s was read without a schema, but subject %s exists; "+
+			"--%[1]s-as schema encodes it, and --%[1]s-as text keeps its bytes", e.part, e.subject)
+	case format == "schema":
+		return e.bySchema(ctx, t, isCopy, r)
+	case t.Format == "schema":
+		r.Headers = slices.DeleteFunc(r.Headers, e.namesSchema)
 	}
-	if format != "schema" {
-		data, err := t.Encode(format)
-		if err != nil {
-			return nil, fmt.Errorf("the %s is not %s: %w", e.part, format, err)
-		}
-		return data, nil
+	data, err := t.Encode(format)
+	if err != nil {
+		return nil, fmt.Errorf("the %s is not %s: %w", e.part, format, err)
 	}
-	w := wish{subject: e.subject, chosen: e.schema.Value(), original: t.Schema}
+	return data, nil
+}
+
+func (e *encoder) namesSchema(h record.Header) bool { return h.Key == e.header }
+
+func (e *encoder) bySchema(ctx context.Context, t codec.Typed, isCopy bool, r *record.Record) ([]byte, error) {
+	w := wish{part: e.part, subject: e.subject, chosen: e.schema.Value(), original: t.Schema, isCopy: isCopy}
 	w.options.Natural = true
 	w.options.Message = cmp.Or(e.message.Value(), t.Message)
-	w.options.InHeader = len(r.Headers) < count
+	w.options.InHeader = slices.ContainsFunc(r.Headers, e.namesSchema)
 	found, err := e.schemas.encoder(ctx, w)
 	if err != nil {
 		return nil, fmt.Errorf("the %s needs a schema: %s", e.part, client.ExplainRegistry(err))
+	}
+	hasRaw, err := e.schemas.hasRaw(ctx, found, t, e.inRecord(e.topic, t.Raw, r.Headers))
+	if err != nil {
+		return nil, fmt.Errorf("the member %s_raw cannot be read: %s", e.part, client.ExplainRegistry(err))
+	}
+	if hasRaw && w.options.Message == t.Message {
+		return t.Raw, nil
 	}
 	data, header, err := found.encode(t)
 	if err != nil {
 		return nil, fmt.Errorf("the %s does not fit %s: %v", e.part, found.name, err)
 	}
 	if header != nil {
-		r.Headers = append(r.Headers, record.Header{Key: e.header, Value: header})
+		r.Headers = append(slices.DeleteFunc(r.Headers, e.namesSchema), record.Header{Key: e.header, Value: header})
 	}
 	return data, nil
 }

@@ -24,6 +24,7 @@ type gaps struct {
 	hasUndecoded bool
 	hasUncertain bool
 	hasGuessed   map[string]bool // hasGuessed is indexed by "key" or "value".
+	hasDecided   bool            // hasDecided means that a guessed type has decided the filter.
 	isIncomplete bool
 }
 
@@ -45,6 +46,7 @@ func (g *gaps) waiting(err error) { g.warn("Still waiting for some records: %v",
 func (g *gaps) check(r *scan.Record, name string, p *codec.Part) {
 	if p.IsUncertain && g.filter.Reads(name) {
 		g.uncertain(r)
+		g.isIncomplete = true
 	}
 	if p.Err == nil && !p.MayHaveSchema {
 		return
@@ -54,8 +56,7 @@ func (g *gaps) check(r *scan.Record, name string, p *codec.Part) {
 	}
 	// A filter cannot see into data that is not decoded. That is a failure if the schema is
 	// lacking, and not if the data is bad.
-	missing := p.MissingSchema(g.filter.ReadsMembers(name))
-	mayMissMatches := missing != nil && g.filter.Reads(name)
+	mayMissMatches := (p.MayHaveSchema || p.MissingSchema(false) != nil) && g.filter.Reads(name)
 	switch {
 	case p.MayHaveSchema:
 		g.guessed(r, name, p.Format)
@@ -81,6 +82,17 @@ func (g *gaps) guessed(r *scan.Record, name, format string) {
 			"Give --%[1]s-as %[2]s if they have no schema, or else --registry URL.", name, format, r.Offset, r.Partition)
 	}
 	g.hasGuessed[name] = true
+}
+
+// decidedByGuess reports the first record that the filter would treat otherwise with another type
+// for its key or value. The name is "key" or "value".
+func (g *gaps) decidedByGuess(r *scan.Record, name string) {
+	if !g.hasDecided {
+		g.warn("Whether --where finds a record depends on the type of its %s, which is only guessed. Give the type with --%[1]s-as. "+
+			"The first such record is at offset %d of partition %d.", name, r.Offset, r.Partition)
+	}
+	g.hasDecided = true
+	g.isIncomplete = true
 }
 
 // uncertain reports the first record whose Protobuf type is a guess. The record's own mark is not

@@ -35,7 +35,7 @@ func TestDataThatMayHaveASchemaIsNeverMissedSilently(t *testing.T) {
 		{long, `"s" in value`, "--registry URL", true},
 		{uuid, `has(value.s)`, "--registry URL", true},
 		{neither, `value == 5`, "add --registry", true},
-		{long, `value == 5`, "--value-as long", false},
+		{long, `value == 5`, "--value-as long", true},
 		{uuid, `key.id == 5`, "--value-as UUID", false},
 		{small, `value.s == "ab"`, "", false},
 	} {
@@ -61,7 +61,7 @@ func TestDataThatMayHaveASchemaIsNeverMissedSilently(t *testing.T) {
 func TestAKeyThatIsNotUsedGetsNoWarning(t *testing.T) {
 	c := startWith(t, gregor.ClusterConfig{})
 	c.produce("1700000000000:v\n", "t --key-separator : --key-as long")
-	c.produce("\x00\x00\x00\x00\x01\x06abc:v\n", "t --key-separator : --key-as text")
+	c.produce("\x00\x00\x00\x00\x01\x06abc:v\n", "t --key-separator : --input raw")
 	for options, want := range map[string]bool{"": false, " --where value>5": false, " --output json": true} {
 		var log strings.Builder
 		code := ConsumeCommand().Exec(t.Context(), c.args("t"+options), tool.IO{Out: io.Discard, Err: &log})

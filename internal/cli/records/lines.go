@@ -5,21 +5,25 @@ import (
 	"fmt"
 	"io"
 
+	"gregor/internal/base/charset"
 	"gregor/internal/cli/input"
 )
 
 const maxLineBytes = 64 << 20
 
-// eachLine calls use with each line and its number, until use fails. With joinsObjects, an object
-// that is indented as by jq counts as one line.
-func eachLine(in io.Reader, joinsObjects bool, use func(number int, line []byte) error) error {
-	lines := input.NewLines(input.AsUTF8(in), maxLineBytes)
+// eachLine calls use with each line and its number, until use fails. The format is that of
+// --input. In JSON, an object that is indented as by jq counts as one line.
+func eachLine(in io.Reader, format string, use func(number int, line []byte) error) error {
+	lines := input.NewRawLines(in, maxLineBytes)
+	if format != "raw" {
+		lines = input.NewLines(charset.NewReader(in), maxLineBytes)
+	}
 	for number := 1; ; number++ {
 		line, err := lines.Next()
 		if err == io.EOF {
 			return nil
 		}
-		if joinsObjects && string(bytes.TrimSpace(line)) == "{" {
+		if format == "json" && string(bytes.TrimSpace(line)) == "{" {
 			line, err = restOfObject(lines, line)
 		}
 		if err == nil {

@@ -35,8 +35,9 @@ func buildProduce(f *tool.Flags) tool.Action {
 	}
 	f.TakesTopic()
 	o := produceFlags{
-		input: f.String("input", "format", "text takes each line as a value. json takes what gregor consume --output json prints.").
-			OneOf("text", "json").Default("text"),
+		input: f.String("input", "format", "text takes each line as a value. raw does too, but takes any bytes, and ends a line "+
+			"only at a line feed. json takes what gregor consume --output json prints.").
+			OneOf("text", "raw", "json").Default("text"),
 		key:       f.String("key", "key", "The key of all records."),
 		separator: f.String("key-separator", "text", `What separates the key from the value in each line, such as : or \t.`),
 		header:    f.String("header", "name=value", "A header to add to all records.").Repeatable(),
@@ -66,7 +67,7 @@ func (o produceFlags) check() error {
 		}
 	}
 	if o.separator.Seen() && (o.separator.Value() == "" || o.input.Value() == "json") {
-		return tool.Usagef("Option key-separator needs a text that is not empty, and --input text")
+		return tool.Usagef("Option key-separator needs a text that is not empty, and --input text or raw")
 	}
 	return tool.Exclude(o.key, o.separator)
 }
@@ -93,7 +94,15 @@ func (o produceFlags) run(ctx context.Context, io tool.IO, name string) error {
 	if o.partition.Seen() && (o.partition.Int() < 0 || o.partition.Int() >= topic.partitions) {
 		return fmt.Errorf("topic %s has no partition %d; its partitions are 0 to %d", name, o.partition.Int(), topic.partitions-1)
 	}
+	patience, err := patienceOf(destination.Props)
+	if err != nil {
+		return err
+	}
+	registry, unreadable := destination.OrStored(ctx, registry, kafka, patience)
 	schemas := newSchemas(registry, destination.IsDefault, io.Err)
+	if unreadable != nil {
+		schemas.unreadable = fmt.Errorf("%w; add --registry URL", unreadable)
+	}
 	builder := &builder{flags: o, topic: topic, log: io.Err}
 	builder.keys = newEncoder(o.keyFormat, name, schemas)
 	builder.values = newEncoder(o.valueFormat, name, schemas)
@@ -125,7 +134,7 @@ func sendInput(ctx context.Context, io tool.IO, b *builder, s *sender) error {
 		waiting.close()
 		sent <- err
 	}()
-	readErr := eachLine(io.Input(reading), b.flags.input.Value() == "json", func(number int, text []byte) error {
+	readErr := eachLine(io.Input(reading), b.flags.input.Value(), func(number int, text []byte) error {
 		l, err := b.build(reading, text)
 		if l != nil {
 			l.number = number

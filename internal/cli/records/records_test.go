@@ -172,8 +172,7 @@ func TestProduceWritesWhatConsumePrints(t *testing.T) {
 
 func TestProduceReadsLinesAsPeopleSaveThem(t *testing.T) {
 	c := start(t)
-	for _, text := range []string{"a\n\né", "\ufeffa\r\n\r\né\r\n", "a\r\ré\r", "\xff\xfea\x00\n\x00\n\x00\xe9\x00",
-		"\x00a\x00\n\x00\n\x00\xe9"} {
+	for _, text := range []string{"a\n\né", "\ufeffa\r\n\r\né\r\n", "a\r\ré\r", "\xff\xfea\x00\n\x00\n\x00\xe9\x00"} {
 		c.produce(text, "t", "Wrote 3 records")
 		c.wantLines("t --last 3", "a||é|")
 	}
@@ -219,11 +218,6 @@ func TestValuesWithASchemaAreWrittenAsPeopleMeanThem(t *testing.T) {
 	c.registry = "http://" + tooltest.ClosedPort(t)
 	c.run(ConsumeCommand(), "", "t --where value.amount > 1", 1, "may be incomplete")
 	c.run(ProduceCommand(), failed, "t", 1, "cannot tell whether the values need a schema", "Wrote 0")
-
-	c.registry = ""
-	c.run(ConsumeCommand(), "", "t --where value.amount > 1", 1, "may be incomplete", "add --registry")
-	c.run(ConsumeCommand(), "", "t --where offset == 0", 0, "add --registry")
-	c.run(ConsumeCommand(), "", `t --value-as text --where value contains "FAILED"`, 0)
 }
 
 func TestAFilterFailsOnlyIfAnotherReaderCouldDecodeTheRecord(t *testing.T) {

@@ -18,35 +18,47 @@ import (
 // schemas finds the schemas that produce writes with. It registers none.
 type schemas struct {
 	registry *registry.Client // registry is nil if none is known.
+	serde    *serde.Serde
 	// isGuessed means that nobody has named the registry, so it need not exist.
 	isGuessed bool
-	log       io.Writer
-	subjects  map[string]*registry.Version
-	encoders  map[wish]schemaEncoder
+	// unreadable says why the schemas in the cluster cannot be read. Without another registry, it
+	// is then unknown whether a subject exists.
+	unreadable error
+	log        io.Writer
+	subjects   map[string]*registry.Version
+	encoders   map[wish]schemaEncoder
 }
 
 func newSchemas(r *registry.Client, isGuessed bool, log io.Writer) *schemas {
-	return &schemas{r, isGuessed, log, map[string]*registry.Version{}, map[wish]schemaEncoder{}}
+	return &schemas{
+		registry: r, isGuessed: isGuessed, serde: serde.New(r), log: log,
+		subjects: map[string]*registry.Version{}, encoders: map[wish]schemaEncoder{},
+	}
 }
 
 // wish is all that decides on the schema of a key or value.
 type wish struct {
+	part     string // part is "key" or "value".
 	subject  string // subject belongs to the topic.
 	chosen   string // chosen is the subject or id in an option, if any.
 	original string // original is the id or guid in the input, if any.
+	isCopy   bool   // isCopy forbids another schema than the original.
 	options  serde.EncoderOptions
 }
 
 // latest returns nil if the subject does not exist.
 func (s *schemas) latest(ctx context.Context, subject string) (*registry.Version, error) {
-	if v, isKnown := s.subjects[subject]; isKnown || s.registry == nil {
+	if s.registry == nil {
+		return nil, s.unreadable
+	}
+	if v, isKnown := s.subjects[subject]; isKnown {
 		return v, nil
 	}
 	v, err := s.registry.Version(ctx, subject, registry.Latest, false)
 	switch {
 	case err == nil:
 		s.subjects[subject] = &v
-	case registry.IsNotFound(err), s.isGuessed && errors.Is(err, registry.ErrNotThere):
+	case registry.IsNotFound(err), s.isGuessed && errors.Is(err, registry.ErrNotThere) && s.unreadable == nil:
 		s.subjects[subject] = nil
 	default:
 		return nil, err
@@ -62,11 +74,11 @@ func (s *schemas) encoder(ctx context.Context, w wish) (schemaEncoder, error) {
 	if err != nil {
 		return schemaEncoder{}, err
 	}
-	e := schemaEncoder{name: fmt.Sprintf("schema %d", v.ID)}
+	e := schemaEncoder{version: v, name: fmt.Sprintf("schema %d", v.ID)}
 	if v.Subject != "" {
 		e.name += fmt.Sprintf(" (version %d of %s)", v.Version, v.Subject)
 	}
-	e.Encoder, err = serde.New(s.registry).Encoder(ctx, v, w.options)
+	e.Encoder, err = s.serde.Encoder(ctx, v, w.options)
 	if err != nil {
 		return schemaEncoder{}, err
 	}
@@ -98,10 +110,14 @@ func (s *schemas) find(ctx context.Context, w wish) (registry.Version, error) {
 	if err == nil {
 		v, err = s.registry.Lookup(ctx, w.subject, v.Schema, false)
 	}
-	if registry.IsNotFound(err) {
-		return *latest, nil
+	switch {
+	case !registry.IsNotFound(err):
+		return v, err
+	case w.isCopy:
+		return v, fmt.Errorf("the record was read with schema %s, which subject %s does not have, so the copy would have other bytes; "+
+			"--%[3]s-as schema converts it, and --%[3]s-schema %[1]s keeps it", w.original, w.subject, w.part)
 	}
-	return v, err
+	return *latest, nil
 }
 
 // named returns the schema with an id or a guid, or else the latest version of a subject.
@@ -114,7 +130,21 @@ func (s *schemas) named(ctx context.Context, text, subjectOfTopic string) (regis
 
 type schemaEncoder struct {
 	*serde.Encoder
-	name string
+	version registry.Version
+	name    string
+}
+
+// hasRaw reports whether the raw bytes of a line are its text, encoded with this schema. They are
+// not if the line was edited, or if their id means another schema in this registry.
+func (s *schemas) hasRaw(ctx context.Context, e schemaEncoder, t codec.Typed, raw serde.Part) (bool, error) {
+	if t.Raw == nil || t.Schema != fmt.Sprint(e.version.ID) && t.Schema != e.version.GUID {
+		return false, nil
+	}
+	decoded, err := s.serde.DecodeNatural(ctx, raw)
+	if errors.Is(err, serde.ErrUnfit) || errors.Is(err, serde.ErrNoSchema) {
+		return false, nil
+	}
+	return err == nil && decoded.Name.String() == t.Schema && t.Means(decoded.JSON), err
 }
 
 // encode also takes a line without quotes for a schema that is a string.

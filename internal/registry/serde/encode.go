@@ -1,6 +1,7 @@
 package serde
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -69,6 +70,23 @@ func (e *Encoder) Encode(json []byte) (data, header []byte, err error) {
 		bare = []byte{}
 	}
 	return bare, frame, nil
+}
+
+// Reproduces reports whether encoding natural JSON, with the id of the schema that p names, gives
+// exactly the data of p. That is not so for unknown fields of Protobuf, white space in JSON, or any
+// encoding that is valid but not the usual one. A schema that a header names never counts.
+func (s *Serde) Reproduces(ctx context.Context, p Part, json []byte, message string) bool {
+	name, _, isFramed := framing.Cut(p.Data)
+	if !isFramed || name.IsGUID || p.Header != nil {
+		return false
+	}
+	found := s.find(ctx, cacheKey{s.owner, name, p.Subject})
+	if found.err != nil {
+		return false
+	}
+	e := Encoder{options: EncoderOptions{Message: message, Natural: true}, parsed: found.parsed, name: name}
+	data, _, err := e.Encode(json)
+	return err == nil && bytes.Equal(data, p.Data)
 }
 
 // warningEncoder is a schema whose usual JSON has values that people misread.

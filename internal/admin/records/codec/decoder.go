@@ -167,6 +167,7 @@ func (d *Decoder) guess(in serde.Part) Part {
 	}
 	p := plain(choice, in.Data)
 	p.Used += ", guessed"
+	p.IsGuessed = true
 	p.MayHaveSchema = errors.Is(failed, ErrNoRegistry)
 	if !p.MayHaveSchema && !client.IsNotFound(failed) {
 		p.Err = failed

@@ -4,5 +4,5 @@
 // decoded is returned unchanged, together with the reason.
 //
 // [Decoder.Line] writes a whole record as JSON, and [ParseLine] and [Typed.Encode] lead back to
-// bytes.
+// the same bytes.
 package codec

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
@@ -24,10 +25,34 @@ type Typed struct {
 	IsJSON bool
 	// These are the members value_format, value_schema and value_message, or those of the key.
 	Format, Schema, Message string
+	// Raw is the member value_raw or key_raw, or nil. It counts only while it still means Text,
+	// because somebody may have edited the line.
+	Raw []byte
+}
+
+// Means reports whether Text is the same JSON as other, apart from how it is written.
+func (t Typed) Means(other []byte) bool {
+	a, b := jsontext.Value(t.Text).Clone(), jsontext.Value(other).Clone()
+	options := []jsontext.Options{jsontext.ReorderRawObjects(true), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
+	return a.Format(options...) == nil && b.Format(options...) == nil && bytes.Equal(a, b)
+}
+
+// hasRawOf reports whether Raw is the data for Text in a format without a schema.
+func (t Typed) hasRawOf(format string) bool {
+	if t.Raw == nil || format != cmp.Or(t.Format, "text") {
+		return false
+	}
+	if format == "text" || format == "JSON" {
+		return t.Means(t.Raw)
+	}
+	return t.Means(appendQuoted(nil, plain(format, t.Raw).Text)) // such as a NaN with a payload
 }
 
 // Encode returns the bytes in one of the [Encodings], other than "schema".
 func (t Typed) Encode(format string) (data []byte, err error) {
+	if t.hasRawOf(format) {
+		return t.Raw, nil
+	}
 	text := t.Text
 	if t.IsJSON && format != "JSON" && bytes.HasPrefix(text, []byte(`"`)) {
 		text, err = jsontext.AppendUnquote([]byte{}, text)

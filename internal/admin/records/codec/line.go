@@ -9,19 +9,23 @@ import (
 	"unicode/utf8"
 
 	"gregor/internal/admin/records/scan"
+	"gregor/internal/registry/serde"
 )
 
 // Line appends a record to dst as one JSON object, without a line ending. Wherever the JSON alone
-// does not say which bytes it stands for, a member such as value_format does.
+// does not say which bytes it stands for, a member such as value_format or value_raw does.
 func (d *Decoder) Line(dst []byte, r *scan.Record, key, value Part) []byte {
 	dst = appendQuoted(append(dst, `{"topic":`...), d.topic)
 	dst = strconv.AppendInt(append(dst, `,"partition":`...), int64(r.Partition), 10)
 	dst = strconv.AppendInt(append(dst, `,"offset":`...), r.Offset, 10)
 	dst = strconv.AppendInt(append(dst, `,"timestamp":`...), r.Timestamp, 10)
+	if looksLikeOtherUnit(r.Timestamp) {
+		dst = appendNote(dst, "timestamp", "_format", milliseconds)
+	}
 	// A key such as 42 stays text, so that all keys of a topic have one type.
 	isStructured := key.Format != "" || len(key.Text) > 0 && (key.Text[0] == '{' || key.Text[0] == '[')
-	dst = appendPart(append(dst, ','), "key", &key, isStructured)
-	dst = appendPart(append(dst, ','), "value", &value, true)
+	dst = d.appendPart(append(dst, ','), "key", &key, isStructured, serde.Key(d.topic, key.Raw, r.Headers))
+	dst = d.appendPart(append(dst, ','), "value", &value, true, serde.Value(d.topic, value.Raw, r.Headers))
 	dst = append(dst, `,"headers":[`...)
 	for i, h := range r.Headers {
 		if i > 0 {
@@ -41,8 +45,9 @@ func (d *Decoder) Line(dst []byte, r *scan.Record, key, value Part) []byte {
 	return append(dst, '}')
 }
 
-func appendPart(dst []byte, name string, p *Part, mayNest bool) []byte {
+func (d *Decoder) appendPart(dst []byte, name string, p *Part, mayNest bool, in serde.Part) []byte {
 	format := p.Format
+	start := len(dst) + len(name) + len(`"":`)
 	switch {
 	case mayNest && p.IsJSON():
 		text := bytes.TrimSpace(p.Text)
@@ -55,12 +60,32 @@ func appendPart(dst []byte, name string, p *Part, mayNest bool) []byte {
 	default:
 		dst = appendQuoted(appendName(dst, name, ""), p.Text)
 	}
+	isExact := d.isExact(dst[start:], p, in)
 	dst = appendNote(dst, name, "_format", format)
 	if format == "schema" {
 		dst = appendNote(dst, name, "_schema", p.Schema.String())
 		dst = appendNote(dst, name, "_message", p.Message)
 	}
-	return dst
+	if isExact {
+		return dst
+	}
+	dst = append(appendName(append(dst, ','), name, "_raw"), '"')
+	return append(base64.StdEncoding.AppendEncode(dst, p.Raw), '"')
+}
+
+// isExact reports whether the member of a line leads back to the bytes of p. It tries that, so the
+// answer does not depend on whether the format was guessed rightly.
+func (d *Decoder) isExact(member []byte, p *Part, in serde.Part) bool {
+	switch p.Format {
+	case "":
+		return bytes.Equal(member, p.Raw)
+	case "schema":
+		return d.schemas.Reproduces(d.fetching, in, member, p.Message)
+	case "internal":
+		return true // It cannot be written back at all.
+	}
+	data, err := Typed{Text: member, IsJSON: true}.Encode(p.Format)
+	return err == nil && bytes.Equal(data, p.Raw)
 }
 
 // appendBytes appends a member that is null, text or base64.

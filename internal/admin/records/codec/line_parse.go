@@ -3,13 +3,14 @@ package codec
 import (
 	"bytes"
 	"cmp"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
 	"time"
-	"unicode/utf8"
 
+	"gregor/internal/base/charset"
 	"gregor/internal/base/when"
 	"gregor/internal/protocol/record"
 
@@ -24,13 +25,15 @@ type Draft struct {
 	Time       time.Time // Time is zero if the line has none.
 	Key, Value Typed
 	Headers    []record.Header
+	// IsCopy means that the line has an offset, so that it stands for a record that was read.
+	IsCopy bool
 }
 
 // ParseLine reads what [Decoder.Line] writes. Only the value is required. An unknown member is an
 // error, because a bare value or another tool's format would otherwise lose its data in silence.
 func ParseLine(line []byte, now time.Time) (d Draft, err error) {
-	if !utf8.Valid(line) {
-		return d, errors.New("the line is not valid UTF-8; save the file as UTF-8")
+	if err := charset.Check(line); err != nil {
+		return d, fmt.Errorf("%w; save the file as UTF-8", err)
 	}
 	if bytes.HasPrefix(bytes.TrimSpace(line), []byte("[")) {
 		return d, errors.New("the line begins a list, and is not an object; jq -c '.[]' puts each record of a list on its own line")
@@ -39,13 +42,21 @@ func ParseLine(line []byte, now time.Time) (d Draft, err error) {
 		return d, fmt.Errorf("the line is not JSON (%v); write one record on each line, like %s", err, exampleLine)
 	}
 	d.Partition = -1
-	d.Key, d.Value, err = readPair(gjson.ParseBytes(line), func(name string, member gjson.Result) (err error) {
+	object := gjson.ParseBytes(line)
+	d.Key, d.Value, err = readPair(object, func(name string, member gjson.Result) (err error) {
 		switch name {
-		case "topic", "offset":
+		case "topic", "timestamp_format":
+		case "offset":
+			d.IsCopy = true
 		case "partition":
 			d.Partition, err = readPartition(member)
 		case "timestamp":
 			d.Time, err = readTime(member, now)
+			isDoubtful := err == nil && member.Type == gjson.Number && looksLikeOtherUnit(member.Int())
+			if isDoubtful && object.Get("timestamp_format").Str != milliseconds {
+				err = fmt.Errorf(`the timestamp %s may be in seconds; write milliseconds since 1970, or add "timestamp_format":%q `+
+					"if you mean %s", member.Raw, milliseconds, d.Time.UTC().Format(time.RFC3339))
+			}
 		case "headers":
 			d.Headers, err = readHeaders(member)
 		case "transaction":
@@ -73,6 +84,10 @@ func readPair(object gjson.Result, other func(name string, member gjson.Result) 
 		switch {
 		case seen[name.Str]:
 			err = fmt.Errorf("the member %q occurs twice", name.Str)
+		case name.Str == "key_raw":
+			key.Raw, err = readRaw(name.Str, member)
+		case name.Str == "value_raw":
+			value.Raw, err = readRaw(name.Str, member)
 		case !key.read("key", name.Str, member) && !value.read("value", name.Str, member):
 			err = other(name.Str, member)
 		}
@@ -104,6 +119,14 @@ func (t *Typed) read(part, name string, member gjson.Result) bool {
 	return true
 }
 
+func readRaw(name string, member gjson.Result) ([]byte, error) {
+	raw, err := base64.StdEncoding.AppendDecode([]byte{}, []byte(member.Str))
+	if err != nil || member.Type != gjson.String {
+		return nil, fmt.Errorf("the member %q is not base64", name)
+	}
+	return raw, nil
+}
+
 // orNull takes JSON's null for no data, unless the format has a null of its own.
 func (t Typed) orNull() Typed {
 	if string(t.Text) == "null" && t.Format != "JSON" && t.Format != "schema" {
@@ -119,6 +142,13 @@ func readPartition(member gjson.Result) (int32, error) {
 	}
 	return int32(n), nil
 }
+
+// milliseconds is the timestamp_format that confirms a small timestamp.
+const milliseconds = "ms"
+
+// looksLikeOtherUnit reports whether a timestamp is in the first three years after 1970, where all
+// timestamps in seconds end up. [when.Parse] has the same limit.
+func looksLikeOtherUnit(ms int64) bool { return 0 < ms && ms < 100_000_000_000 }
 
 func readTime(member gjson.Result, now time.Time) (time.Time, error) {
 	const lastMs = 9_000_000_000_000 // The client library counts nanoseconds, which end in 2262.

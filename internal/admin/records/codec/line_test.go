@@ -20,7 +20,7 @@ func lineOf(t *testing.T, r record.Record) []byte {
 
 var printedValues = map[string]string{
 	`{"a": 1.10}`:                      `{"a": 1.10}`,
-	"{\n \"a\": 1\n}\n":                `{"a":1}`,
+	"{\n \"a\": 1\n}\n":                `{"a":1},"value_raw":"ewogImEiOiAxCn0K"`,
 	"12345678901234567890123":          `12345678901234567890123`,
 	`"quoted"`:                         `"quoted","value_format":"JSON"`,
 	"null":                             `null,"value_format":"JSON"`,
@@ -32,8 +32,8 @@ var printedValues = map[string]string{
 
 func TestALineNestsJSONAndNamesOtherFormats(t *testing.T) {
 	for value, printed := range printedValues {
-		r := record.Record{Offset: 3, Timestamp: 4, Key: []byte("42"), Value: []byte(value), Headers: []record.Header{{Key: "h"}}}
-		want := `{"topic":"t","partition":2,"offset":3,"timestamp":4,"key":"42","value":` + printed +
+		r := record.Record{Offset: 3, Timestamp: 1896112800000, Key: []byte("42"), Value: []byte(value), Headers: []record.Header{{Key: "h"}}}
+		want := `{"topic":"t","partition":2,"offset":3,"timestamp":1896112800000,"key":"42","value":` + printed +
 			`,"headers":[{"key":"h","value":null}]}`
 		if got := lineOf(t, r); string(got) != want {
 			t.Errorf("got  %s\nwant %s", got, want)
@@ -44,8 +44,7 @@ func TestALineNestsJSONAndNamesOtherFormats(t *testing.T) {
 	}
 }
 
-// FuzzLine checks that a line gives its record's bytes back, apart from white space around JSON and
-// in JSON of several lines.
+// FuzzLine checks that a line gives its record's bytes back.
 func FuzzLine(f *testing.F) {
 	for value := range printedValues {
 		f.Add([]byte(value))
@@ -53,9 +52,6 @@ func FuzzLine(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		_, _ = ParseLine(data, time.Now())
 		data = append([]byte{}, data...)
-		if isJSON(data) {
-			data = AppendOnOneLine(nil, bytes.TrimSpace(data))
-		}
 		want := record.Record{Timestamp: -1, Key: data, Value: data, Headers: []record.Header{{Key: string(data), Value: data}, {Key: "h"}}}
 		line := lineOf(t, want)
 		d, err := ParseLine(line, time.Now())
@@ -78,6 +74,8 @@ func TestALineThatWouldLoseDataIsRefused(t *testing.T) {
 		"{\"value\":\"caf\xe9\"}":               "save the file as UTF-8",
 		`{"value":1,"partition":1.5}`:           "the partition is 1.5",
 		`{"value":1,"timestamp":1.7e15}`:        "must be milliseconds",
+		`{"value":1,"timestamp":1896112800}`:    "may be in seconds",
+		`{"value":1,"value_raw":1}`:             "not base64",
 		`{"value":1,"headers":["a","b"]}`:       "header 1",
 		`{"value":1,"headers":[{"value":"b"}]}`: `"key" is missing`,
 		`{"value":1,"transaction":"aborted"}`:   "transaction is aborted",

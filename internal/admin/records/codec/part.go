@@ -20,6 +20,8 @@ type Part struct {
 	Format string // Format is the one of Choices that was used, or empty.
 	Used   string // Used is the display name of the decoder, or empty.
 	Err    error  // Err is set if the chosen or guessed decoder failed.
+	// IsGuessed is set if only the length and the look of the data have chosen Format.
+	IsGuessed bool
 	// MayHaveSchema is set if the data is shown as a number or UUID although it begins like data
 	// with a schema id, and there is no registry that could tell.
 	MayHaveSchema bool
@@ -52,6 +54,18 @@ func (p *Part) MissingSchema(wantsMembers bool) error {
 		return ErrNoRegistry
 	}
 	return nil
+}
+
+// AsOtherNumber reads guessed data as the other kind of number of its size, if both are plausible:
+// any bytes are an integer, and some are also a float of an ordinary magnitude.
+func (p *Part) AsOtherNumber() (other Part, isPlausible bool) {
+	formats := map[string]string{"integer": "float", "float": "integer", "long": "double", "double": "long"}
+	if !p.IsGuessed || p.Format == "UUID" || !isOrdinary(floatOf(p.Raw)) {
+		return *p, false
+	}
+	other = plain(formats[p.Format], p.Raw)
+	other.Raw = p.Raw
+	return other, true
 }
 
 // schemaError is a failure to decode data with a schema.

@@ -53,6 +53,9 @@ func Save(ctx context.Context, t Topic, selection scan.Selection, out io.Writer)
 	if err != nil {
 		return Saved{}, t.denied(err, "Read")
 	}
+	if err := s.schemas.Doubt(); err != nil {
+		return Saved{}, err
+	}
 	catalog := s.schemas.Catalog()
 	if err := s.schemas.Failure(); err != nil {
 		t.warnf("A subject of topic %s cannot be read, so the dump lacks the versions that no record uses: %v", t.Name, err)

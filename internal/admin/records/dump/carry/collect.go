@@ -201,6 +201,22 @@ func (c *Collector) Catalog() dumpfile.Catalog {
 	return kept
 }
 
+// Doubt returns an error if only a guess could say whether some data is numbers or has a schema. A
+// load would then either change numbers, or leave ids that name another schema.
+func (c *Collector) Doubt() error {
+	for _, sides := range [][2]*side{{&c.keys, &c.values}, {&c.values, &c.keys}} {
+		s, other := sides[0], sides[1]
+		for name, found := range s.candidates {
+			if s.uses(name, other) && !found.isCertain {
+				return fmt.Errorf("some %ss may be binary numbers, or data of schema %v, which belongs to another subject. "+
+					"If they are numbers, give --no-schemas. Otherwise register that schema under subject %s",
+					s.suffix[1:], name, c.source.topic+s.suffix)
+			}
+		}
+	}
+	return nil
+}
+
 // uses decides whether the data that begins with a name really has that schema. A few bytes can fit
 // a schema by chance. So data of a number's size is taken for a number if this side has other
 // numbers, or if the schema belongs to the other side.

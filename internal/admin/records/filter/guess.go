@@ -1,0 +1,35 @@
+package filter
+
+import (
+	"gregor/internal/admin/records/codec"
+	"gregor/internal/admin/records/scan"
+)
+
+// DecidedByGuess returns "key" or "value" if the result of [Filter.Match], which was isMatch, would
+// be another one with another type for that part. Otherwise it returns "".
+func (f *Filter) DecidedByGuess(r *scan.Record, key, value *codec.Part, isMatch bool) string {
+	withKey := func(other codec.Part) (bool, error) { return f.Match(r, other, *value) }
+	withValue := func(other codec.Part) (bool, error) { return f.Match(r, *key, other) }
+	switch {
+	case key.IsGuessed && f.Reads("key") && changesResult(key, withKey, isMatch):
+		return "key"
+	case value.IsGuessed && f.Reads("value") && changesResult(value, withValue, isMatch):
+		return "value"
+	}
+	return ""
+}
+
+func changesResult(guessed *codec.Part, matchWith func(codec.Part) (bool, error), isMatch bool) bool {
+	if number, isPlausible := guessed.AsOtherNumber(); isPlausible {
+		if result, err := matchWith(number); result != isMatch || err != nil {
+			return true
+		}
+	}
+	// The data may also be no number at all. That cannot undo a match, because a filter that finds
+	// a number shows that the user expects one.
+	if isMatch {
+		return false
+	}
+	result, err := matchWith(codec.Part{Raw: guessed.Raw, Text: guessed.Raw})
+	return result || err != nil
+}
