@@ -15,8 +15,6 @@ func TestDumpPage(t *testing.T) {
 	now := time.Now()
 	old := now.Add(-48 * time.Hour)
 	writeOrdersAt(p, old, old, old, old, now, now)
-	p.Write("order.avsc", orderSchema)
-	p.Sh(registerOrder)
 	p.Run("load orders-copy", "with 2 partitions", "Loaded 6 records")
 	for _, partition := range []string{"0", "1"} {
 		read := " --output table --partition " + partition
@@ -25,6 +23,8 @@ func TestDumpPage(t *testing.T) {
 	p.Run("--from", "Dumped 2 records")
 	p.Run("load orders-archive")
 	p.Sh("kafka-topics.sh --bootstrap-server localhost:9092 --describe --topic orders-archive", "retention.ms=-1")
+	p.Write("order.avsc", orderSchema)
+	p.Sh(registerOrder)
 	p.Rest()
 	p.Sh("gregor schemas show --subject orders-test-value", `"item"`)
 }

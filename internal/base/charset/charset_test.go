@@ -54,7 +54,7 @@ type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
-// FuzzDecode checks that a stream gives the same text as a file, and that all of the result is text.
+// FuzzDecode checks that a stream gives the same text as a file.
 func FuzzDecode(f *testing.F) {
 	for data := range marked {
 		f.Add([]byte(data))

@@ -32,7 +32,8 @@ var printedValues = map[string]string{
 
 func TestALineNestsJSONAndNamesOtherFormats(t *testing.T) {
 	for value, printed := range printedValues {
-		r := record.Record{Offset: 3, Timestamp: 1896112800000, Key: []byte("42"), Value: []byte(value), Headers: []record.Header{{Key: "h"}}}
+		r := record.Record{Offset: 3, Timestamp: 1896112800000, Key: []byte("42"), Value: []byte(value)}
+		r.Headers = []record.Header{{Key: "h"}}
 		want := `{"topic":"t","partition":2,"offset":3,"timestamp":1896112800000,"key":"42","value":` + printed +
 			`,"headers":[{"key":"h","value":null}]}`
 		if got := lineOf(t, r); string(got) != want {
