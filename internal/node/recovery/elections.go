@@ -16,6 +16,7 @@ import (
 	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 	"gregor/internal/storage/log"
+	"gregor/internal/storage/log/logfile"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -267,8 +268,9 @@ func describeElection(plan *Plan, p *leaderless) bool {
 	w := p.winner()
 	if w == nil {
 		add(&plan.Found,
-			"%s No replica can lead. Start one of its brokers. If a machine or a disk is gone for good, start a broker with the same node.id and an empty directory in its place, and run this again.",
-			found)
+			"%s No replica can lead. Start one of its brokers. If a machine is gone for good, start a broker with the same node.id and "+
+				"an empty directory. If a disk is, put a directory with only the file %s in its place. Then run this again.",
+			found, logfile.NewDiskFile)
 		return false
 	}
 	add(&plan.Found, "%s", found)

@@ -392,6 +392,8 @@ func TestRecoverGivesUpADisk(t *testing.T) {
 	lost := partitionsIn(t, second, "orders")
 	kit.Must(t, os.RemoveAll(second))
 	up(n)
+	confirmNewDisk(n)
+	up(n)
 	orders.awaitOffline(n, lost...)
 
 	first := fmt.Sprint(lost[0])
