@@ -308,14 +308,6 @@ groups:
           summary: "{{ $labels.instance }}: The markers that end transactions cannot be written to a partition, so its read_committed consumers stand still."
           description: "Give the partition a leader and enough replicas in sync. Check that this broker reaches that leader. Check the partitions of __transaction_state too."
           manual: docs/reference/problems.md#transaction_unfinished
-      - alert: DeadLettersLost
-        expr: gregor_problems{kind="dead_letters_lost"} > 0
-        for: 0s
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }}: A share group has given records up without a dead letter."
-          description: "Create the dead-letter topic, or correct its ACLs or its max.message.bytes. The broker's log has the offsets of the records."
-          manual: docs/reference/problems.md#dead_letters_lost
       - alert: TieringMismatch
         expr: gregor_problems{kind="tiering_mismatch"} > 0
         for: 0s

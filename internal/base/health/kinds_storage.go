@@ -30,7 +30,6 @@ const (
 	InternalTopicMissing  Kind = "internal_topic_missing"
 	GroupBlocked          Kind = "group_blocked"
 	TransactionUnfinished Kind = "transaction_unfinished"
-	DeadLettersLost       Kind = "dead_letters_lost"
 )
 
 // storageKinds are the problems of logs, replicas and coordinators.
@@ -164,10 +163,5 @@ func coordinatorKinds() []Description {
 		GracePeriod: time.Minute,
 		Summary:     "The markers that end transactions cannot be written to a partition, so its read_committed consumers stand still.",
 		Advice:      "Give the partition a leader and enough replicas in sync. Check that this broker reaches that leader. Check the partitions of __transaction_state too.",
-	}, {
-		Kind:     DeadLettersLost,
-		Severity: Warning,
-		Summary:  "A share group has given records up without a dead letter.",
-		Advice:   "Create the dead-letter topic, or correct its ACLs or its max.message.bytes. The broker's log has the offsets of the records.",
 	}}
 }

@@ -35,12 +35,12 @@ func TestFailureIsAProblemWhileItRecurs(t *testing.T) {
 func TestRecentFailuresAreLimited(t *testing.T) {
 	var r health.Recent
 	for i := range 5000 {
-		r.Note(health.DeadLettersLost, fmt.Sprint("group ", i), "")
+		r.Note(health.RetentionFailed, fmt.Sprint("group ", i), "")
 	}
 	r.Note(health.DiskFull, "/a", "")
 	kept := map[health.Kind]int{}
 	r.Report(func(p health.Problem) { kept[p.Kind]++ })
-	if kept[health.DeadLettersLost] != 1000 || kept[health.DiskFull] != 1 {
+	if kept[health.RetentionFailed] != 1000 || kept[health.DiskFull] != 1 {
 		t.Errorf("%v are kept, want 1000 of the frequent kind and the one of the other", kept)
 	}
 }
@@ -52,10 +52,10 @@ func TestLongSubjectsAreShortenedAndStayDifferent(t *testing.T) {
 	var r health.Recent
 	var b health.Board
 	b.Watch(r.Report)
-	b.Set(health.DeadLettersLost, long+"1", "")
-	r.Note(health.DeadLettersLost, long+"2", "")
-	r.Note(health.DeadLettersLost, long+"3", "")
-	r.Clear(health.DeadLettersLost, long+"3")
+	b.Set(health.RetentionFailed, long+"1", "")
+	r.Note(health.RetentionFailed, long+"2", "")
+	r.Note(health.RetentionFailed, long+"3", "")
+	r.Clear(health.RetentionFailed, long+"3")
 	examples := b.Found()[0].Examples
 	if len(examples) != 2 || examples[0].Subject == examples[1].Subject {
 		t.Fatalf("got %.100v, want two different subjects", examples)

@@ -3,39 +3,24 @@ package share
 import (
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/base/backoff"
 	"gregor/internal/base/clock"
-	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
 	"gregor/internal/coordinator/share/flight"
 )
 
-const (
-	// maxRefusals is how often the dead-letter topic may refuse a write before the records are
-	// archived without being written there. Retrying helps if the refusal came from stale metadata.
-	maxRefusals = 5
-	// aclTimeout is how long a partition retries dead letters that are denied by ACLs, so that an
-	// operator can add the missing ACL.
-	aclTimeout = 20 * time.Second
-	// archiveInterval is how often records are marked as Archived while they are being written to
-	// the dead-letter queue. Doing it after every batch would be too costly, because it scans all
-	// in-flight records.
-	archiveInterval = time.Second
-	// rangesPerLine is how many ranges of offsets one log line names.
-	rangesPerLine = 200
-)
+// archiveInterval is how often records are marked as Archived while they are being written to the
+// dead-letter queue. Doing it after every batch would be too costly, because it scans all in-flight
+// records.
+const archiveInterval = time.Second
 
 // delivery is the state of one call of sendDeadLetters. It is used by one goroutine.
 type delivery struct {
 	p          *partition
 	dead       []flight.Dead // the records that are not archived yet, sorted by offset
-	next       int64         // records before this offset are in the dead-letter queue, or were skipped
-	tooLarge   []flight.Dead // records skipped as too large for the queue, and not logged yet
-	lostSome   bool          // at least one record was skipped, and never reached the queue
+	next       int64         // records before this offset need no more letters
 	archivedAt time.Time
 	// cooldown is the pause before the next write to the dead-letter queue; see
 	// deadReader.cooldown.
@@ -46,17 +31,13 @@ type delivery struct {
 // records, and then archives the records. In that order a failover can duplicate a letter, but
 // cannot lose it.
 //
-// While the queue is unavailable, the records stay in flight, so the group waits and no letter is
-// lost. If the queue is available but refuses the letters, waiting would stop the partition
-// forever. In that case the records are given up: they are archived without a letter, and their
-// offsets are logged.
+// While the letters cannot be written, for whatever reason, the records stay in flight. So the
+// group waits, and no letter is lost. Only the removal of the group's queue ends that wait without
+// them.
 func (p *partition) sendDeadLetters(dead []flight.Dead) {
 	d := &delivery{p: p, dead: dead, next: dead[0].First, archivedAt: time.Now()}
 	d.run()
 	p.clearBlocked()
-	if len(d.dead) == 0 && !d.lostSome {
-		p.m.lostLetters.Clear(health.DeadLettersLost, p.subject())
-	}
 	if d.cooldown >= time.Millisecond {
 		clock.Sleep(p.ctx, d.cooldown)
 	}
@@ -68,7 +49,6 @@ func (p *partition) sendDeadLetters(dead []flight.Dead) {
 
 func (d *delivery) run() {
 	pause := firstPause
-	refusals := 0
 	for {
 		before := d.next
 		err := d.try()
@@ -78,20 +58,11 @@ func (d *delivery) run() {
 		}
 		if d.next > before {
 			pause = firstPause
-			refusals = 0
 		}
 		pause = backoff.Doubled(pause, 10*time.Second, 1)
-		givesUp := errors.Is(err, errNoQueue)
-		switch {
-		case lacksACL(err):
-			pause = min(pause, time.Second)
-			givesUp = !d.p.waitsForACL(err)
-		case errors.Is(err, errRefused):
-			refusals++
-			givesUp = refusals == maxRefusals
-		}
-		if givesUp {
-			d.logGivenUp(d.dead, err)
+		if errors.Is(err, errNoQueue) {
+			d.p.logger().Info("records are archived without dead letters, because the group no longer has a queue",
+				"first_offset", d.dead[0].First, "last_offset", d.end()-1)
 			d.next = d.end()
 			d.archive()
 			return
@@ -104,23 +75,6 @@ func (d *delivery) run() {
 		}
 		clock.Sleep(d.p.ctx, pause)
 	}
-}
-
-// waitsForACL reports whether to retry a write to the dead-letter topic that the ACLs have denied.
-// Retries continue for aclTimeout, so that an operator can add the ACL.
-//
-// Only a successful write resets the timeout. If each record got its own, the share partition would
-// hardly make progress.
-func (p *partition) waitsForACL(refusal error) bool {
-	if p.deniedSince.IsZero() {
-		p.deniedSince = time.Now()
-		if p.mayLog("dead letters wait") {
-			p.logger().Warn(
-				"cannot write to the dead-letter queue; waiting for an ACL. If none comes in time, records are given up without a letter",
-				"queue", p.settings().DeadLetterTopic, "wait", aclTimeout.String(), "error", refusal.Error())
-		}
-	}
-	return time.Since(p.deniedSince) < aclTimeout
 }
 
 // try writes the remaining dead letters until all are written or an error occurs. Each call reads
@@ -160,23 +114,8 @@ func (d *delivery) finish(offset int64) {
 	}
 }
 
-// giveUpTooLarge skips a record whose dead letter exceeds the queue's size limit. The record is
-// later logged and archived.
-func (d *delivery) giveUpTooLarge(offset int64) {
-	last := len(d.tooLarge) - 1
-	if last >= 0 && d.tooLarge[last].Last == offset-1 {
-		d.tooLarge[last].Last = offset
-	} else {
-		d.tooLarge = append(d.tooLarge, flight.Dead{Range: flight.Range{First: offset, Last: offset}})
-	}
-	d.finish(offset)
-}
-
-// archive marks the records before offset d.next as Archived. Each has been written to the
-// dead-letter queue, or skipped.
+// archive marks the records before offset d.next as Archived.
 func (d *delivery) archive() {
-	d.logGivenUp(d.tooLarge, errLetterTooLarge)
-	d.tooLarge = nil
 	var finished []flight.Range
 	for len(d.dead) > 0 && d.dead[0].First < d.next {
 		r := d.dead[0].Range
@@ -196,32 +135,6 @@ func (d *delivery) archive() {
 		w.Archive(finished)
 		return true
 	})
-}
-
-func (d *delivery) logGivenUp(dead []flight.Dead, why error) {
-	if len(dead) > 0 {
-		d.lostSome = true
-		d.p.m.lostLetters.Note(health.DeadLettersLost, d.p.subject(), why.Error())
-	}
-	for part := range slices.Chunk(dead, rangesPerLine) {
-		if !d.p.mayLog("records without a dead letter") {
-			continue
-		}
-		d.p.logger().Error("records are given up without a dead letter", "queue", d.p.settings().DeadLetterTopic,
-			"first_offset", part[0].First, "last_offset", part[len(part)-1].Last, "offsets", offsetsOf(part), "error", why.Error())
-	}
-}
-
-// offsetsOf formats the offset ranges for a log line, such as "3,5-9".
-func offsetsOf(dead []flight.Dead) string {
-	words := make([]string, len(dead))
-	for i, d := range dead {
-		words[i] = fmt.Sprint(d.First)
-		if d.Last > d.First {
-			words[i] += fmt.Sprint("-", d.Last)
-		}
-	}
-	return strings.Join(words, ",")
 }
 
 // mayLog rate-limits a class of log lines that consumers can trigger. Each share partition has its

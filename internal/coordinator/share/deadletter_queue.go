@@ -18,18 +18,8 @@ import (
 // Without this opt-in, anyone who may configure a group could write to any topic.
 const deadLetterSetting = "errors.deadletterqueue.group.enable"
 
-// These errors are permanent. All other errors are treated as transient failures of a broker, disk
-// or connection.
-var (
-	// errNoQueue means that the settings do not allow the dead-letter queue.
-	errNoQueue = errors.New("the dead-letter queue cannot be used")
-	// errRefused means that the controller, or the leader of the dead-letter partition, has
-	// returned a non-retriable error.
-	errRefused = errors.New("the dead-letter queue is refused")
-	// errLetterTooLarge means that a dead letter exceeds the queue's size limit even without the
-	// key and value of the original record.
-	errLetterTooLarge = errors.New("the dead-letter topic does not accept a record of this size; raise its max.message.bytes")
-)
+// errNoQueue means that the group no longer asks for dead letters.
+var errNoQueue = errors.New("the group has no dead-letter queue")
 
 // queue describes the partition of the dead-letter topic to which a share partition writes. It
 // includes a snapshot of the settings that apply to these writes.
@@ -58,10 +48,10 @@ func (p *partition) queue() (*queue, error) {
 	}
 	v, err := p.m.o.TopicConfig(name)
 	if err != nil {
-		return nil, fmt.Errorf("%w: the settings of the topic %s are invalid: %w", errNoQueue, name, err)
+		return nil, fmt.Errorf("the settings of the topic %s are invalid: %w", name, err)
 	}
 	if !v.Bool(deadLetterSetting) {
-		return nil, fmt.Errorf("%w: set %s=true for the topic %s", errNoQueue, deadLetterSetting, name)
+		return nil, fmt.Errorf("set %s=true for the topic %s", deadLetterSetting, name)
 	}
 	q := &queue{
 		topic:     topic,
@@ -84,35 +74,31 @@ func (p *partition) checkQueueName(s *Settings) error {
 	name := s.DeadLetterTopic
 	switch {
 	case name == "":
-		return fmt.Errorf("%w: the group no longer has errors.deadletterqueue.topic.name", errNoQueue)
+		return errNoQueue
 	case strings.HasPrefix(name, "__"):
-		return fmt.Errorf("%w: its name %q must not begin with __", errNoQueue, name)
+		return fmt.Errorf("its name %q must not begin with __", name)
 	case !strings.HasPrefix(name, s.DeadLetterPrefix):
-		return fmt.Errorf("%w: its name %q must begin with errors.deadletterqueue.topic.name.prefix=%s",
-			errNoQueue, name, s.DeadLetterPrefix)
+		return fmt.Errorf("its name %q must begin with errors.deadletterqueue.topic.name.prefix=%s", name, s.DeadLetterPrefix)
 	case name == p.replica.Topic():
 		// The dead-letter topic is the topic that the record came from. The group would consume
 		// each dead letter, reject it, and so produce another dead letter, without end.
-		return fmt.Errorf("%w: the records are in %s already; give the group a dead-letter topic that it does not read", errNoQueue, name)
+		return fmt.Errorf("the records are in %s already; give the group a dead-letter topic that it does not read", name)
 	}
 	return nil
 }
 
-// createQueue creates the dead-letter topic if the settings allow it. Even on success it returns a
-// transient error, so that the caller retries and finds the topic in the metadata.
+// createQueue creates the dead-letter topic if the settings allow it. Even on success it returns an
+// error, so that the caller retries and finds the topic in the metadata.
 func (p *partition) createQueue(s *Settings) error {
 	name := s.DeadLetterTopic
 	if !s.DeadLetterCreate {
-		return fmt.Errorf("%w: create the topic %s with %s=true", errNoQueue, name, deadLetterSetting)
+		return fmt.Errorf("create the topic %s with %s=true", name, deadLetterSetting)
 	}
 	err := p.m.o.Create(p.ctx, name, map[string]string{deadLetterSetting: "true", "message.timestamp.type": "CreateTime"})
-	switch {
-	case err == nil:
-		return replica.ErrUnknownPartition
-	case isNonRetriable(err):
-		return fmt.Errorf("%w: create the topic with %s=true, because the broker cannot: %w", errRefused, deadLetterSetting, err)
+	if err != nil {
+		return fmt.Errorf("create the topic %s with %s=true, because the broker cannot: %w", name, deadLetterSetting, err)
 	}
-	return err
+	return replica.ErrUnknownPartition
 }
 
 // timestampAheadMs returns how far in the future to date a record for the dead-letter topic. If the
@@ -124,43 +110,29 @@ func timestampAheadMs(v *config.Values) int64 {
 	return max(0, min(missingMs, v.Int64("message.timestamp.after.max.ms")))
 }
 
-// isNonRetriable reports whether err is a Kafka error that a retry will not fix. A failed login
-// between brokers counts as retriable, like a broken connection, because it does not mean that the
-// dead-letter topic is unusable.
-func isNonRetriable(err error) bool {
-	answer, ok := errors.AsType[*kerr.Error](err)
-	if !ok {
-		return false
-	}
-	switch answer {
-	case kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState, kerr.BrokerNotAvailable:
-		return false
-	case kerr.CorruptMessage:
-		return true
-	}
-	return !answer.Retriable
-}
-
-// lacksACL reports whether the broker may not write to the queue, or may not create it.
-func lacksACL(err error) bool {
-	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
-}
-
 // isTooLarge reports whether a leader, here or on another broker, has refused a batch for its size.
 func isTooLarge(err error) bool {
 	return errors.Is(err, log.ErrTooLarge) || errors.Is(err, log.ErrTooLargeForSegment) ||
 		errors.Is(err, kerr.MessageTooLarge) || errors.Is(err, kerr.RecordListTooLarge)
 }
 
-// markRefusal wraps a permanent write error in errRefused, and returns other errors unchanged.
-func markRefusal(err error) error {
+// tooLarge returns the error for a letter that the queue does not accept even in a batch of its
+// own.
+func (q *queue) tooLarge(l letter) error {
+	advice := "raise max.message.bytes of the topic " + q.topic.Name
+	if q.copies {
+		advice += ", or set errors.deadletterqueue.copy.record.enable=false for the group"
+	}
+	return fmt.Errorf("the dead letter for offset %d is too large; %s", l.offset, advice)
+}
+
+// withAdvice adds to the error of a write what an operator can do about it.
+func (q *queue) withAdvice(err error) error {
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return fmt.Errorf("%w: allow the brokers to write to the topic: %w", errRefused, err)
+		return fmt.Errorf("allow the brokers to write to the topic %s: %w", q.topic.Name, err)
 	case errors.Is(err, log.ErrInvalidTimestamp), errors.Is(err, kerr.InvalidTimestamp):
-		return fmt.Errorf("%w: set message.timestamp.type=LogAppendTime for the topic: %w", errRefused, err)
-	case errors.Is(err, log.ErrInvalidRecord), isNonRetriable(err):
-		return fmt.Errorf("%w: %w", errRefused, err)
+		return fmt.Errorf("set message.timestamp.type=LogAppendTime for the topic %s: %w", q.topic.Name, err)
 	}
 	return err
 }

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/storage/log"
 	"gregor/internal/storage/replica"
 	"gregor/test/kit"
+	"gregor/test/kit/problems"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -78,98 +79,83 @@ func (f *fixture) wantLogged(logged *kit.Buffer, parts ...string) {
 	}
 }
 
-// A dead-letter record cannot be written, for a permanent reason. The share partition must move on
-// without it, and the broker must log the offsets and the reason.
-func TestImpossibleLettersAreGivenUp(t *testing.T) {
+// Whatever keeps a dead letter from being written, its record stays in flight, and the health
+// problem names the cause. Removing the group's queue lets the share partition move on.
+func TestRecordsWaitForImpossibleLetters(t *testing.T) {
+	failCreation := func(f *fixture, err error) {
+		f.deleteQueue()
+		f.set(func(s *Settings) { s.DeadLetterCreate = true })
+		f.manager.o.Create = func(context.Context, string, map[string]string) error { return err }
+	}
 	cases := map[string]func(f *fixture){
 		"create the topic dlq.g":     (*fixture).deleteQueue,
-		"raise its max.message.byte": func(f *fixture) { f.configureTopic(queueTopic, "max.message.bytes", "100") },
-		"does not accept a record":   func(f *fixture) { f.refuseLetters(kerr.MessageTooLarge) },
+		"group.enable=true for the":  func(f *fixture) { f.configureTopic(queueTopic, deadLetterSetting, "false") },
+		"must begin with":            func(f *fixture) { f.set(func(s *Settings) { s.DeadLetterPrefix = "other." }) },
+		"raise max.message.bytes":    func(f *fixture) { f.configureTopic(queueTopic, "max.message.bytes", "100") },
+		"offset 0 is too large":      func(f *fixture) { f.refuseLetters(kerr.MessageTooLarge) },
+		"allow the brokers to write": func(f *fixture) { f.refuseLetters(kerr.TopicAuthorizationFailed) },
 		"type=LogAppendTime":         func(f *fixture) { f.refuseLetters(kerr.InvalidTimestamp) },
 		"INVALID_RECORD":             func(f *fixture) { f.refuseLetters(kerr.InvalidRecord) },
-		"CORRUPT_MESSAGE":            func(f *fixture) { f.refuseLetters(kerr.CorruptMessage) },
 		"are invalid":                func(f *fixture) { f.configureTopic(queueTopic, "max.message.bytes", "many") },
 		"the records are in t already": func(f *fixture) {
 			f.configureTopic("t", deadLetterSetting, "true")
 			f.set(func(s *Settings) { s.DeadLetterTopic, s.DeadLetterPrefix = "t", "" })
 		},
-		"the broker cannot: INVALID_REPLICATION_FACTOR": func(f *fixture) {
-			f.deleteQueue()
-			f.set(func(s *Settings) { s.DeadLetterCreate = true })
-			f.manager.o.Create = func(context.Context, string, map[string]string) error { return kerr.InvalidReplicationFactor }
-		},
+		"cannot: INVALID_REPLICATION_FACTOR":   func(f *fixture) { failCreation(f, kerr.InvalidReplicationFactor) },
+		"cannot: CLUSTER_AUTHORIZATION_FAILED": func(f *fixture) { failCreation(f, kerr.ClusterAuthorizationFailed) },
 	}
 	for reason, prepare := range cases {
 		t.Run(reason, func(t *testing.T) {
 			withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
 				prepare(f)
-				a.acknowledgeEach(flight.Reject, flight.Accept, flight.Reject, flight.Reject)
-				time.Sleep(time.Second)
+				a.wantAnswer(flight.Reject, 0, 3, nil)
+				time.Sleep(5 * time.Minute)
+				f.wantStored("start 0, 0-3#1 archiving")
+				f.wantLogged(logged, "trying again", reason)
+				problems.Want(f.t, f.manager.ReportProblems, "group_blocked g on t-0: "+reason)
+
+				f.set(func(s *Settings) { s.DeadLetterTopic = "" })
+				time.Sleep(11 * time.Second)
 				f.wantStored("start 4")
-				f.wantLogged(logged, "offsets=0,2-3", reason)
+				f.wantLogged(logged, "first_offset=0 last_offset=3")
+				problems.Want(f.t, f.manager.ReportProblems)
 			})
 		})
 	}
 }
 
-// Writes to the dead-letter topic fail with TOPIC_AUTHORIZATION_FAILED. The broker keeps retrying
-// for a while, so that an operator can add the ACL. If the ACL is removed again later, the grace
-// period starts afresh.
-func TestLettersWaitForAnACL(t *testing.T) {
-	withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
-		var refusal atomic.Pointer[kerr.Error]
-		f.answerLetters(func(record.Batch) *kerr.Error { return refusal.Load() })
-		for offset := range int64(2) {
-			refusal.Store(kerr.TopicAuthorizationFailed)
-			a.wantAnswer(flight.Reject, offset, offset, nil)
-			time.Sleep(18 * time.Second)
-			f.wantStored(fmt.Sprintf("start %d, %d-%d#1 archiving", offset, offset, offset))
-			refusal.Store(nil)
-			time.Sleep(time.Second)
-			f.wantStored(fmt.Sprint("start ", offset+1))
-			a.wantAnswer(flight.Renew, offset+1, 3, nil)
-		}
-		wantEqual(f, "the warnings", strings.Count(logged.String(), "waiting for an ACL"), 2)
-		wantEqual(f, "whether a record was given up", strings.Contains(logged.String(), "level=ERROR"), false)
+func TestLetterIsWrittenWhenItsTopicIsCreated(t *testing.T) {
+	withRecordsHeld(t, func(f *fixture, a *consumer) {
+		f.useQueue()
+		a.wantAnswer(flight.Reject, 0, 0, nil)
+		time.Sleep(time.Minute)
+		f.createQueue(queueTopic, here)
+		time.Sleep(11 * time.Second)
+		wantEqual(f, "the letters", f.letters(queueTopic), letterLine("key=0", 0, rejected))
 	})
 }
 
-// If an ACL for the dead-letter topic is missing, the broker retries for a limited time, and then
-// skips the dead-letter records. Later ones are skipped at once, so they do not block the partition
-// again.
-func TestPartitionWaitsOnceForAnACL(t *testing.T) {
-	for reason, deny := range map[string]func(f *fixture){
-		"allow the brokers to write": func(f *fixture) { f.refuseLetters(kerr.TopicAuthorizationFailed) },
-		"create the topic with": func(f *fixture) {
-			f.deleteQueue()
-			f.set(func(s *Settings) { s.DeadLetterCreate = true })
-			f.manager.o.Create = func(context.Context, string, map[string]string) error { return kerr.ClusterAuthorizationFailed }
-		},
-	} {
-		withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
-			deny(f)
-			a.wantAnswer(flight.Reject, 0, 0, nil)
-			time.Sleep(19 * time.Second)
-			a.wantAnswer(flight.Reject, 1, 1, nil)
-			f.wantStored("start 0, 0-1#1 archiving")
-			time.Sleep(2 * time.Second)
-			f.wantStored("start 2")
-			a.wantAnswer(flight.Reject, 2, 3, nil)
-			f.wantStored("start 4")
-			f.wantLogged(logged, "offsets=0 ", "offsets=1 ", "offsets=2-3 ", reason)
-			wantEqual(f, "the warnings", strings.Count(logged.String(), "waiting for an ACL"), 1)
-		})
-	}
+// Below share.version 2, a record that waits for its letter is stored as available. A new leader
+// delivers it again.
+func TestLetterIsWrittenWithoutTheStoredStateArchiving(t *testing.T) {
+	withQueue(t, here, func(f *fixture, a *consumer, _ *kit.Buffer) {
+		f.set(func(s *Settings) { s.OmitsArchiving = true })
+		f.configureTopic(queueTopic, deadLetterSetting, "false")
+		a.wantAnswer(flight.Reject, 0, 0, nil)
+		f.wantStored("start 0, 0-0#1 available")
+		f.configureTopic(queueTopic, deadLetterSetting, "true")
+		time.Sleep(time.Second)
+		wantEqual(f, "the letters", f.letters(queueTopic), letterLine("key=0", 0, rejected))
+		f.wantStored("start 1")
+	})
 }
 
-// While the dead-letter topic is unavailable, the broker keeps retrying and drops no record. An
-// operator can end the retries, for example by deleting that topic.
+// While the dead-letter topic is unavailable, the broker keeps retrying and drops no record. The
+// wait ends when the topic is back, or when the group no longer has a queue.
 func TestLettersWaitForAnOutage(t *testing.T) {
 	ends := map[*kerr.Error]func(f *fixture){
-		kerr.NotEnoughReplicas:     (*fixture).deleteQueue,
-		kerr.KafkaStorageError:     func(f *fixture) { f.set(func(s *Settings) { s.DeadLetterTopic = "" }) },
-		kerr.NotLeaderForPartition: func(f *fixture) { f.configureTopic(queueTopic, deadLetterSetting, "false") },
-		kerr.UnknownTopicID:        func(f *fixture) { f.elect(queueTopic, here) },
+		kerr.KafkaStorageError: func(f *fixture) { f.set(func(s *Settings) { s.DeadLetterTopic = "" }) },
+		kerr.UnknownTopicID:    func(f *fixture) { f.elect(queueTopic, here) },
 	}
 	for outage, end := range ends {
 		withQueue(t, elsewhere, func(f *fixture, a *consumer, logged *kit.Buffer) {
@@ -205,8 +191,8 @@ func TestCompactionCannotRemoveLetters(t *testing.T) {
 }
 
 // The dead-letter topic rejects batches that are below max.message.bytes, because its segments are
-// tiny. The broker must retry with smaller batches. If a single record is still too large, it is
-// written without the original key and value.
+// tiny. The broker must retry with smaller batches. If a single record is still too large, it
+// waits until the group no longer asks for copies.
 func TestLettersShrinkUntilTheyFit(t *testing.T) {
 	withQueue(t, here, func(f *fixture, a *consumer, _ *kit.Buffer) {
 		f.configureTopic(queueTopic, "internal.segment.bytes", "600")
@@ -214,9 +200,12 @@ func TestLettersShrinkUntilTheyFit(t *testing.T) {
 		f.produce(t0, 1)
 		a.Fetch(f.t.Context(), a.request)
 		a.wantAnswer(flight.Reject, 0, 5, nil)
+		f.wantStored("start 4, 4-5#1 archiving")
+		f.set(func(s *Settings) { s.DeadLetterCopy = false })
+		time.Sleep(time.Second)
 		f.wantStored("start 6")
 		want, got := "", ""
-		for offset, copied := range []string{"key=0", "key=1", "key=2", "key=3", "=", "key=5"} {
+		for offset, copied := range []string{"key=0", "key=1", "key=2", "key=3", "=", "="} {
 			want += letterLine(copied, int64(offset), rejected)
 		}
 		queue := f.replica(ident.TopicIDPartition{TopicID: topicID(queueTopic), Partition: 0})

@@ -174,7 +174,7 @@ func TestLettersGoOnlyToDeadLetterTopics(t *testing.T) {
 				f.configureTopic(c.topic, deadLetterSetting, c.enabled)
 				a.wantAnswer(flight.Reject, 0, 3, nil)
 				wantEqual(f, "the letters", f.letters(c.topic), "")
-				f.wantStored("start 4")
+				f.wantStored("start 0, 0-3#1 archiving")
 			})
 		})
 	}

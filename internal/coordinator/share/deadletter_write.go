@@ -27,14 +27,6 @@ type letter struct {
 	key, value []byte // copied from the original record, or nil
 }
 
-func (l letter) hasCopy() bool { return l.key != nil || l.value != nil }
-
-func (l letter) withoutCopy() letter {
-	l.key = nil
-	l.value = nil
-	return l
-}
-
 // letterWriter collects dead letters, and writes them in batches within the queue's size limit.
 type letterWriter struct {
 	d       *delivery
@@ -49,28 +41,21 @@ func newLetterWriter(d *delivery, q *queue) *letterWriter {
 }
 
 // add adds a record for the dead-letter queue to the pending batch. If the batch is full, it is
-// written first. A dead letter that is too large is sent without the original key and value. Its
-// headers still identify the original record.
+// written first.
 func (w *letterWriter) add(l letter) error {
-	if !w.q.copies || len(l.key)+len(l.value) > w.q.maxBytes {
-		l = l.withoutCopy()
+	if !w.q.copies {
+		l.key = nil
+		l.value = nil
 	}
 	alone := w.encode(l)
-	if alone > w.q.maxBytes {
-		l = l.withoutCopy()
-		alone = w.encode(l)
-	}
 	size := alone - record.HeaderSize + laterInBatchBytes
 	if w.bytes+size > min(w.q.maxBytes, letterBatchBytes) {
 		if err := w.flush(); err != nil {
 			return err
 		}
 	}
-	// Skip a dead letter that is too large even for a batch of its own. The earlier ones were just
-	// flushed, so the letters are still handled in order.
 	if alone > w.q.maxBytes {
-		w.d.giveUpTooLarge(l.offset)
-		return nil
+		return w.q.tooLarge(l)
 	}
 	l.key = bytes.Clone(l.key)
 	l.value = bytes.Clone(l.value)
@@ -102,22 +87,18 @@ func (w *letterWriter) write(letters []letter) error {
 	err := p.m.produce(p.ctx, w.q.topic, w.q.partition, w.builder.Build())
 	switch {
 	case err == nil:
-		p.deniedSince = time.Time{}
 		w.d.finish(letters[len(letters)-1].offset)
 		return nil
 	case !isTooLarge(err):
-		return markRefusal(err)
+		return w.q.withAdvice(err)
 	case len(letters) > 1:
 		half := len(letters) / 2
 		if err := w.write(letters[:half]); err != nil {
 			return err
 		}
 		return w.write(letters[half:])
-	case letters[0].hasCopy():
-		return w.write([]letter{letters[0].withoutCopy()})
 	}
-	w.d.giveUpTooLarge(letters[0].offset)
-	return nil
+	return w.q.tooLarge(letters[0])
 }
 
 // encode resets the builder, appends letters to it, and returns the size of the batch.

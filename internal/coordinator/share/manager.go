@@ -62,9 +62,8 @@ type Manager struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
-	logLimit    *logging.Limiter
-	blocked     health.Recent
-	lostLetters health.Recent
+	logLimit *logging.Limiter
+	blocked  health.Recent
 
 	mu         sync.Mutex
 	sessions   map[[2]string]*Session                           // by group and member
@@ -80,7 +79,6 @@ func NewManager(o Options) *Manager {
 		partitions: map[string]map[ident.TopicIDPartition]*partition{},
 	}
 	m.logLimit = logging.NewLogLimiter(o.Logger)
-	m.lostLetters.Lasts = lossReportDuration
 	m.ctx, m.stop = context.WithCancel(context.Background())
 	return m
 }

@@ -25,10 +25,6 @@ type partition struct {
 	work    waker
 	stored  storedState // used only by the partition's goroutine
 
-	// deniedSince is when ACLs began to deny writes to the dead-letter topic. Only sendDeadLetters
-	// uses it.
-	deniedSince time.Time
-
 	mu sync.Mutex
 	// leaderEpoch is the leader epoch that the share coordinator knows. Only the partition's
 	// goroutine writes it.

@@ -2,22 +2,13 @@ package share
 
 import (
 	"fmt"
-	"time"
 
 	"gregor/internal/base/health"
 )
 
-// lossReportDuration is how long a health problem is shown after a record could not be written to a
-// share group's dead-letter queue. A successful write clears the problem earlier. The time is long
-// because writes to the queue may be rare, and nothing else shows whether it works again.
-const lossReportDuration = time.Hour
-
 // ReportProblems reports the share groups that are blocked by their dead-letter queue or by the
-// share coordinator, and the groups that have lost dead letters.
-func (m *Manager) ReportProblems(report health.Report) {
-	m.blocked.Report(report)
-	m.lostLetters.Report(report)
-}
+// share coordinator.
+func (m *Manager) ReportProblems(report health.Report) { m.blocked.Report(report) }
 
 // subject returns the name of the share partition for health reports.
 func (p *partition) subject() string {

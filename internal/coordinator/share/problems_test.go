@@ -13,21 +13,6 @@ import (
 	"gregor/test/kit/problems"
 )
 
-func TestLostDeadLettersAreAProblemUntilALetterIsWritten(t *testing.T) {
-	withQueue(t, elsewhere, func(f *fixture, a *consumer, _ *kit.Buffer) {
-		var refusal atomic.Pointer[kerr.Error]
-		f.answerLetters(func(record.Batch) *kerr.Error { return refusal.Load() })
-		refusal.Store(kerr.InvalidRecord)
-		a.wantAnswer(flight.Reject, 0, 0, nil)
-		time.Sleep(5 * time.Second)
-		problems.Want(f.t, f.manager.ReportProblems, "dead_letters_lost g on t-0: INVALID_RECORD")
-		refusal.Store(nil)
-		a.wantAnswer(flight.Reject, 1, 1, nil)
-		time.Sleep(time.Second)
-		problems.Want(f.t, f.manager.ReportProblems)
-	})
-}
-
 func TestGroupIsBlockedWhileItsDeadLetterQueueIsDown(t *testing.T) {
 	withQueue(t, elsewhere, func(f *fixture, a *consumer, _ *kit.Buffer) {
 		var refusal atomic.Pointer[kerr.Error]

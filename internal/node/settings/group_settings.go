@@ -20,8 +20,8 @@ type ofGroup struct {
 }
 
 func newOfGroup(broker, v *config.Values, image *metadata.Image) ofGroup {
-	deadLetters := image.Features()[metadata.ShareVersionFeature] >= 2
-	return ofGroup{coordinator: groupSettings(broker, v), share: shareSettings(broker, v, deadLetters)}
+	omitsArchiving := image.Features()[metadata.ShareVersionFeature] < 2
+	return ofGroup{coordinator: groupSettings(broker, v), share: shareSettings(broker, v, omitsArchiving)}
 }
 
 func groupSettings(broker, v *config.Values) *group.Settings {
@@ -49,7 +49,7 @@ func groupSettings(broker, v *config.Values) *group.Settings {
 	}
 }
 
-func shareSettings(broker, v *config.Values, deadLetters bool) *share.Settings {
+func shareSettings(broker, v *config.Values, omitsArchiving bool) *share.Settings {
 	queue := strings.TrimSpace(v.String("errors.deadletterqueue.topic.name"))
 	return &share.Settings{
 		Rules: flight.Rules{
@@ -57,7 +57,9 @@ func shareSettings(broker, v *config.Values, deadLetters bool) *share.Settings {
 			MaxLocks:      v.Int64("share.partition.max.record.locks"),
 			MaxDeliveries: int16(min(v.Int("share.delivery.count.limit"), math.MaxInt16)),
 			Renew:         v.Bool("share.renew.acknowledge.enable"),
-			DeadLetters:   deadLetters && queue != "",
+			DeadLetters:   queue != "",
+
+			OmitsArchiving: omitsArchiving,
 		},
 		ReadCommitted:    v.String("share.isolation.level") == "read_committed",
 		Earliest:         v.String("share.auto.offset.reset") == "earliest",

@@ -32,6 +32,9 @@ type Rules struct {
 	MaxDeliveries int16 // share.delivery.count.limit
 	Renew         bool  // share.renew.acknowledge.enable
 	DeadLetters   bool  // the group has a dead-letter queue
+	// OmitsArchiving is set below share.version 2, at which the stored state has no Archiving. Such
+	// records are stored as Available, so a new leader delivers them again, and no letter is lost.
+	OmitsArchiving bool
 }
 
 // Window tracks the state of each record in the offset range [start, end). Earlier records are
@@ -199,6 +202,9 @@ func (w *Window) Changes() sharestate.State {
 		// released and then acquired again. Store the state that they had in between.
 		if s.state == sharestate.Acquired {
 			b.State, b.Deliveries = sharestate.Available, s.deliveries-1
+		}
+		if s.state == sharestate.Archiving && w.OmitsArchiving {
+			b.State = sharestate.Available
 		}
 		s.unsaved = false
 		// merge spans that differ only in fields that are not stored
