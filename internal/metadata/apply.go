@@ -9,7 +9,7 @@ import (
 // Apply applies one record to the delta. It returns ErrInconsistent if the record contradicts
 // earlier records.
 func (d *Delta) Apply(record Record) error {
-	switch r := record.(type) {
+	switch r := withTextNames(record).(type) {
 	case *TopicRecord:
 		return d.addTopic(r)
 	case *PartitionRecord:

@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -38,6 +39,7 @@ func (d Decision) Denies() bool { return d.ACL != nil && !d.Allows() }
 
 // Decide finds the ACL that allows or denies op on a resource. A DENY overrides every ALLOW.
 func (x *Index) Decide(c Client, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) Decision {
+	name = ident.Text(name) // ACLs have the text of an id, and requests have its bytes.
 	var d Decision
 	all := &x.byType[kind]
 	// Stop early only at a DENY. After an ALLOW, the wildcard and all prefixes must still be

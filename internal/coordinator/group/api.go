@@ -13,6 +13,7 @@ import (
 // ask submits a request to the shard that coordinates the group, and passes the response to done.
 // If the shard returns an error, for example because it is loading, fail builds the error response.
 func ask[R kmsg.Response](s *Service, group string, e Event, done func(R), fail func(*kerr.Error) R) {
+	e.Group = group
 	s.runtime.Submit(s.PartitionFor(group), e, func(r kmsg.Response, err error) {
 		if err != nil {
 			done(fail(coordinator.Code(err)))

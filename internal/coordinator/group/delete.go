@@ -24,7 +24,7 @@ func (m *Machine) deleteGroups(t coordinator.Token, req *kmsg.DeleteGroupsReques
 		m.out.Divisible = true
 		rg := kmsg.NewDeleteGroupsResponseGroup()
 		rg.Group = req.Groups[i]
-		if err := m.deleteGroup(rg.Group, &r.work); err != nil {
+		if err := m.deleteGroup(m.storedID(rg.Group), &r.work); err != nil {
 			rg.ErrorCode = err.Code
 		}
 		r.Groups = append(r.Groups, rg)

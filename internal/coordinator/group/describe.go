@@ -29,6 +29,7 @@ func (m *Machine) describeGroups(t coordinator.Token, c Caller, req *kmsg.Descri
 func (m *Machine) describe(id string, version int16) kmsg.DescribeGroupsResponseGroup {
 	r := kmsg.NewDescribeGroupsResponseGroup()
 	r.Group = id
+	id = m.storedID(id)
 	g := m.groups[id]
 	if m.epochGroups[id] != nil || g == nil {
 		r.State = Dead.String()
@@ -77,7 +78,7 @@ func (m *Machine) listGroups(t coordinator.Token, req *kmsg.ListGroupsRequest) {
 	var classic, others []kmsg.ListGroupsResponseGroup
 	visit := func(id string) (work int) {
 		rg := kmsg.NewListGroupsResponseGroup()
-		rg.Group = id
+		rg.Group = m.spellings.Listed(id, m.hasGroup)
 		list := &classic
 		switch g, e := m.groups[id], m.epochGroups[id]; {
 		case e != nil:

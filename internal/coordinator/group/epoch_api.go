@@ -85,7 +85,7 @@ func (s *Service) Ask(c Caller, kind Kind, group string, req kmsg.Request, done 
 		done(Response(req, kerr.UnsupportedVersion), Work{})
 		return
 	}
-	s.runtime.Submit(s.PartitionFor(group), Event{Caller: c, Request: req}, func(r kmsg.Response, err error) {
+	s.runtime.Submit(s.PartitionFor(group), Event{Caller: c, Request: req, Group: group}, func(r kmsg.Response, err error) {
 		if err != nil {
 			done(Response(req, coordinator.Code(err)), Work{})
 			return

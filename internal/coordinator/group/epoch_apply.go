@@ -46,6 +46,7 @@ func (m *Machine) applyEpoch(r records.Record, deleted bool) {
 		g = newEpochGroup(r.GroupID(), kindOf(r))
 		m.epochGroups[g.id] = g
 	}
+	g.position = m.position
 	if deleted && isEpochRecord(r) {
 		delete(m.epochGroups, g.id)
 	}

@@ -21,7 +21,7 @@ func (m *Machine) withTopicNames(ts assign.Tasks) (out []kmsg.AssignmentTopicPar
 func (m *Machine) describeConsumer(id string) kmsg.ConsumerGroupDescribeResponseGroup {
 	r := kmsg.NewConsumerGroupDescribeResponseGroup()
 	r.Group = id
-	g, f := m.find(id, Consumer)
+	g, f := m.find(m.storedID(id), Consumer)
 	r.ErrorCode, r.ErrorMessage = f.fields()
 	if f != nil {
 		return r
@@ -46,7 +46,7 @@ func (m *Machine) describeConsumer(id string) kmsg.ConsumerGroupDescribeResponse
 func (m *Machine) describeShare(id string) kmsg.ShareGroupDescribeResponseGroup {
 	r := kmsg.NewShareGroupDescribeResponseGroup()
 	r.GroupID = id
-	g, f := m.find(id, Share)
+	g, f := m.find(m.storedID(id), Share)
 	r.ErrorCode, r.ErrorMessage = f.fields()
 	if f != nil {
 		return r

@@ -21,8 +21,9 @@ import (
 //
 // All fields except soft change only when a record is applied.
 type epochGroup struct {
-	id   string
-	kind Kind
+	id       string
+	kind     Kind
+	position int64 // the machine's position when the group's last record was applied
 
 	epoch       int32
 	topicsHash  int64 // the result of stateHash when epoch was last raised

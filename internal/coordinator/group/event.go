@@ -7,6 +7,9 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 type Event struct {
 	Caller  Caller
 	Request kmsg.Request
+	// Group repeats the id in a Request that is about exactly one group, and whose response does
+	// not name it.
+	Group string
 	// NewMemberID is used for a JoinGroup request that has no member id. The caller generates it,
 	// because it is random and the machine must be deterministic.
 	NewMemberID string

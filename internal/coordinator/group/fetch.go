@@ -30,7 +30,7 @@ func (m *Machine) fetchOffsets(t coordinator.Token, req *kmsg.OffsetFetchRequest
 		}
 	}
 	visit := func(i int) (work int) {
-		fetched := f.group(&req.Groups[i])
+		fetched := f.group(req.Groups[i])
 		r.Groups = append(r.Groups, fetched)
 		for _, topic := range fetched.Topics {
 			work += len(topic.Partitions)
@@ -52,14 +52,15 @@ type offsetFetch struct {
 	sent   map[*offset]bool // offsets whose metadata was returned
 }
 
-func (m *offsetFetch) group(req *kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+func (m *offsetFetch) group(req kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
 	r := kmsg.NewOffsetFetchResponseGroup()
 	r.Group = req.Group
-	if err := m.mayFetch(req); err != nil {
+	req.Group = m.storedID(req.Group)
+	if err := m.mayFetch(&req); err != nil {
 		r.ErrorCode = err.Code
 		return r
 	}
-	if m.fetchMustWait(req) {
+	if m.fetchMustWait(&req) {
 		r.ErrorCode = kerr.CoordinatorLoadInProgress.Code
 		return r
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 // withTimes extends the list of all offsets of a group for [lag.Committed]. It adds the assigned
-// partitions that have no commit, and the times of each partition.
+// partitions that have no commit and the times of each partition, and marks the topics that the
+// group no longer reads.
 func (m *offsetFetch) withTimes(group string, topics []kmsg.OffsetFetchResponseGroupTopic) []kmsg.OffsetFetchResponseGroupTopic {
 	assigned := m.assignedTopics(group)
 	withoutCommit := map[string]bool{}
@@ -41,8 +42,42 @@ func (m *offsetFetch) withTimes(group string, topics []kmsg.OffsetFetchResponseG
 			times = append(times, lag.Times{AssignedMs: assignedMs[p], NowMs: m.wallMs})
 		}
 		lag.Put(&t.UnknownTags, times)
+		if m.hasUnsubscribed(group, t.Topic) {
+			lag.SetUnsubscribed(&t.UnknownTags)
+		}
 	}
 	return slices.DeleteFunc(topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool { return len(t.Partitions) == 0 })
+}
+
+// hasUnsubscribed reports whether a group has members, and certainly no longer reads a topic.
+// Nobody knows what a group without members will read.
+//
+// A client may also commit for a topic to which no member subscribes. So the topic counts as read
+// if it has a commit after the group's last record. A member's last commit before it gives a
+// partition up comes earlier than that, because the record of the new assignment follows it.
+func (m *Machine) hasUnsubscribed(id, topic string) bool {
+	var changed int64
+	switch e, g := m.epochGroups[id], m.groups[id]; {
+	case e != nil && len(e.members) > 0 && e.reads[topic] == 0:
+		changed = e.position
+	case e == nil && g != nil && g.hasUnsubscribed(topic):
+		changed = g.stored.position
+	default:
+		return false
+	}
+	for _, s := range m.offsets[id][topic] {
+		if s.latest != nil && s.latest.position > changed {
+			return false
+		}
+	}
+	return true
+}
+
+// hasUnsubscribed judges a classic group by its last complete generation, so that the answer holds
+// during a rebalance.
+func (g *group) hasUnsubscribed(topic string) bool {
+	return g.stored != nil && len(g.stored.members) > 0 && g.live.usesConsumerProtocol() &&
+		!g.live.subscribes(topic) && len(g.stored.assigned[topic].partitions) == 0
 }
 
 // assignedTimes returns the time of each assigned partition that exists.

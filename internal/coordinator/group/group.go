@@ -21,6 +21,7 @@ type stored struct {
 	members      []storedMember
 
 	assigned map[string]assignedTopic // derived from members, and from earlier records
+	position int64                    // of the record
 }
 
 type storedMember struct {

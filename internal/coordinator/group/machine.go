@@ -31,6 +31,7 @@ type Machine struct {
 	// offsets.
 	epochGroups  map[string]*epochGroup
 	transactions map[int64]transaction // the open transaction of each producer id
+	spellings    coordinator.Spellings
 	// groupsByTopic maps each topic name to the groups that have offsets for it.
 	groupsByTopic map[string]map[string]struct{}
 	// inTransactions maps a group and partition to the producers that have an offset for it in an
@@ -70,8 +71,8 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 		config: config, logger: logger, countRebalance: func(string) {},
 		groups: map[string]*group{}, offsets: map[string]offsets{},
 		epochGroups: map[string]*epochGroup{}, transactions: map[int64]transaction{},
-		inTransactions: map[string]map[place]producers{},
-		deletedTopics:  map[string]int64{}, groupsByTopic: map[string]map[string]struct{}{},
+		inTransactions: map[string]map[place]producers{}, spellings: coordinator.Spellings{},
+		deletedTopics: map[string]int64{}, groupsByTopic: map[string]map[string]struct{}{},
 	}
 }
 
@@ -157,6 +158,7 @@ func (m *Machine) applyGroup(id string, s *stored) {
 		g = m.create(id)
 	}
 	s.noteAssignments(g.stored)
+	s.position = m.position
 	g.stored = s
 }
 
@@ -179,6 +181,7 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[kmsg.Response
 	m.elected, m.electedAt = true, now
 	maxSize := m.config().MaxSize
 	for _, g := range m.groups {
+		m.spellings.Note(g.id)
 		g.live = liveFrom(g.stored)
 		for _, mb := range g.live.order {
 			m.expectHeartbeat(g, mb, int64(mb.sessionTimeoutMs))
@@ -188,6 +191,7 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[kmsg.Response
 		}
 	}
 	for _, g := range m.epochGroups {
+		m.spellings.Note(g.id)
 		m.eraseStrayTargets(g)
 		g.soft.assignedMs = now.MonotonicOf(g.targetMs)
 		for _, mb := range g.sorted() {
@@ -216,6 +220,9 @@ func (m *Machine) Tick(now clock.Time, out *coordinator.Effects[kmsg.Response]) 
 // when a later event or timer is handled.
 func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coordinator.Effects[kmsg.Response]) {
 	m.begin(now, out)
+	if id := m.storedID(e.Group); id != e.Group {
+		e.Request = withGroup(e.Request, id)
+	}
 	switch req := e.Request.(type) {
 	case *kmsg.JoinGroupRequest:
 		m.joinGroup(t, e.Caller, req, e.NewMemberID)

@@ -11,6 +11,7 @@ import (
 	"gregor/internal/coordinator"
 	"gregor/internal/coordinator/records"
 	"gregor/internal/metadata"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/record"
 )
 
@@ -137,9 +138,17 @@ func (e *entry) decodeGroup(key, value []byte) error {
 	if v.Version < 2 {
 		s.timestampMs = -1
 	}
+	// A member's id begins with its client id or instance id. Requests have the text of all three.
+	if s.leader != nil {
+		s.leader = new(ident.Text(*s.leader))
+	}
 	seen := make(map[string]bool, len(v.Members))
 	for i := range v.Members {
 		m := &v.Members[i]
+		m.MemberID, m.ClientID = ident.Text(m.MemberID), ident.Text(m.ClientID)
+		if m.InstanceID != nil {
+			m.InstanceID = new(ident.Text(*m.InstanceID))
+		}
 		if seen[m.MemberID] {
 			return fmt.Errorf("%w: group %q: member %q twice", ErrBadRecord, k.Group, m.MemberID)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"gregor/internal/coordinator/records"
+	"gregor/internal/protocol/lag"
 	"gregor/internal/protocol/wire"
 )
 
@@ -148,7 +149,7 @@ func (m *Machine) deleteShareOffsets(
 // offsets: the caller must get them from the share coordinators.
 func (m *Machine) sharedPartitions(req kmsg.DescribeShareGroupOffsetsRequestGroup) kmsg.DescribeShareGroupOffsetsResponseGroup {
 	r := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: req.GroupID}
-	g := m.epochGroups[req.GroupID]
+	g := m.epochGroups[m.storedID(req.GroupID)]
 	if g == nil {
 		return r
 	}
@@ -161,6 +162,9 @@ func (m *Machine) sharedPartitions(req kmsg.DescribeShareGroupOffsetsRequestGrou
 			continue
 		}
 		rt := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: topic.Name, TopicID: t.TopicID}
+		if lag.IsAsked(&req.UnknownTags) && m.hasUnsubscribed(g.id, topic.Name) {
+			lag.SetUnsubscribed(&rt.UnknownTags)
+		}
 		for _, p := range t.Partitions {
 			rt.Partitions = append(rt.Partitions, kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{Partition: p})
 		}

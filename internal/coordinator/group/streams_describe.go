@@ -25,7 +25,7 @@ func streamsAssignment(ts assign.Tasks) kmsg.StreamsAssignment {
 func (m *Machine) describeStreams(id string, withDescription bool) kmsg.StreamsGroupDescribeResponseGroup {
 	r := kmsg.NewStreamsGroupDescribeResponseGroup()
 	r.Group = id
-	g, f := m.find(id, Streams)
+	g, f := m.find(m.storedID(id), Streams)
 	r.ErrorCode, r.ErrorMessage = f.fields()
 	if f != nil {
 		return r

@@ -109,7 +109,8 @@ func refuseTxnCommit(req *kmsg.TxnOffsetCommitRequest, err *kerr.Error) *kmsg.Tx
 func (s *Service) TxnOffsetCommit(
 	c Caller, req *kmsg.TxnOffsetCommitRequest, guard uint64, done func(*kmsg.TxnOffsetCommitResponse, error),
 ) {
-	s.runtime.Submit(s.PartitionFor(req.Group), Event{Caller: c, Request: req, Guard: guard}, func(r kmsg.Response, err error) {
+	e := Event{Caller: c, Request: req, Group: req.Group, Guard: guard}
+	s.runtime.Submit(s.PartitionFor(req.Group), e, func(r kmsg.Response, err error) {
 		switch {
 		case coordinator.IsRefused(err):
 			done(nil, err)

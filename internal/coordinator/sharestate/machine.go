@@ -88,9 +88,10 @@ type Config struct {
 // Machine is the share coordinator of one partition of __share_group_state. All its state is
 // rebuilt from the log, and it has no timers.
 type Machine struct {
-	config  func() Config
-	logger  *slog.Logger
-	entries map[Key]*entry
+	config    func() Config
+	logger    *slog.Logger
+	entries   map[Key]*entry
+	spellings coordinator.Spellings
 }
 
 // entry is the current state of a share partition: its last snapshot with all later updates
@@ -105,7 +106,7 @@ type effects = coordinator.Effects[Result]
 
 // NewMachine returns the state machine for an empty partition of __share_group_state.
 func NewMachine(config func() Config, logger *slog.Logger) *Machine {
-	return &Machine{config, logger, map[Key]*entry{}}
+	return &Machine{config, logger, map[Key]*entry{}, coordinator.Spellings{}}
 }
 
 // Apply implements [coordinator.Machine].
@@ -161,9 +162,17 @@ func (m *Machine) applyUpdate(r *records.ShareUpdate) {
 	e.updates++
 }
 
+// Elected implements [coordinator.Machine].
+func (m *Machine) Elected(clock.Time, *effects) {
+	for k := range m.entries {
+		m.spellings.Note(k.Group)
+	}
+}
+
 // Decide implements [coordinator.Machine].
 func (m *Machine) Decide(t coordinator.Token, ev Event, at clock.Time, out *effects) {
 	now := at.WallMs
+	ev.Group = m.spellings.Resolve(ev.Group, func(id string) bool { return m.entries[Key{id, ev.TopicID, ev.Partition}] != nil })
 	e := m.entries[ev.Key]
 	r := m.check(&ev, e)
 	switch {
@@ -292,6 +301,5 @@ func compareKeys(a, b Key) int {
 
 func (*Machine) Mark(int64, coordinator.Marker) {}
 func (*Machine) Committed(int64)                {}
-func (*Machine) Elected(clock.Time, *effects)   {}
 func (*Machine) Deadline() (int64, bool)        { return 0, false }
 func (*Machine) Tick(clock.Time, *effects)      {}

@@ -15,7 +15,7 @@ import (
 // replicated in __transaction_state.
 func (m *Machine) describe(to coordinator.Token, e *describe) {
 	r := described(e.id)
-	t := m.txns[e.id]
+	t := m.txns[m.storedID(e.id)]
 	if t == nil {
 		r.ErrorCode = kerr.TransactionalIDNotFound.Code
 		m.out.ReplyNow(to, r)
@@ -56,7 +56,7 @@ func (m *Machine) list(to coordinator.Token, e *list) {
 			continue
 		}
 		r := kmsg.NewListTransactionsResponseTransactionState()
-		r.TransactionalID, r.ProducerID, r.TransactionState = id, t.producerID, t.state.String()
+		r.TransactionalID, r.ProducerID, r.TransactionState = m.spellings.Listed(id, m.hasID), t.producerID, t.state.String()
 		found = append(found, r)
 	}
 	slices.SortFunc(found, func(a, b kmsg.ListTransactionsResponseTransactionState) int {

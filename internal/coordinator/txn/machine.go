@@ -34,12 +34,13 @@ type Machine struct {
 	// epoch since which the partition has been present.
 	presentStint func(ident.TopicPartition) Stint
 
-	txns     map[string]*transaction
-	ongoing  map[string]*transaction // transactions in state Ongoing
-	abortAt  int64                   // time of the next check for timed-out transactions; 0 while loading
-	aborting round
-	expire   expiry
-	waiters  waiters
+	txns      map[string]*transaction
+	spellings coordinator.Spellings
+	ongoing   map[string]*transaction // transactions in state Ongoing
+	abortAt   int64                   // time of the next check for timed-out transactions; 0 while loading
+	aborting  round
+	expire    expiry
+	waiters   waiters
 
 	now clock.Time                  // time at which the current or last event was handled
 	out *coordinator.Effects[Reply] // set only while an event or timer is handled
@@ -53,7 +54,7 @@ func NewMachine(config func() Config, logger *slog.Logger) *Machine {
 	}
 	return &Machine{
 		config: config, logger: logger, countEnd: func(outcome) {}, holdsUpRestore: noTrash{}.HoldsUpRestore, presentStint: unknownStint,
-		txns: map[string]*transaction{}, ongoing: map[string]*transaction{},
+		txns: map[string]*transaction{}, ongoing: map[string]*transaction{}, spellings: coordinator.Spellings{},
 	}
 }
 
@@ -105,6 +106,7 @@ func (m *Machine) Elected(now clock.Time, out *coordinator.Effects[Reply]) {
 	for _, id := range slices.Sorted(maps.Keys(m.txns)) {
 		t := m.txns[id]
 		t.loadedAt(now)
+		m.spellings.Note(id)
 		if t.state.preparing() {
 			// The log does not record which markers the previous coordinator has delivered, so send
 			// all of them. A duplicate marker cannot end a later transaction by mistake, because
@@ -145,11 +147,24 @@ func (m *Machine) Tick(now clock.Time, out *coordinator.Effects[Reply]) {
 // Decide handles a request.
 func (m *Machine) Decide(t coordinator.Token, e Event, now clock.Time, out *coordinator.Effects[Reply]) {
 	m.now, m.out = now, out
+	switch e := e.(type) {
+	case *initProducer:
+		e.id = m.storedID(e.id)
+	case *addPartitions:
+		e.id = m.storedID(e.id)
+	case *endTxn:
+		e.id = m.storedID(e.id)
+	}
 	if !m.postpone(t, e) {
 		m.decide(t, e)
 	}
 	m.out = nil
 }
+
+// storedID returns the id under which the machine keeps the transactional id of a request.
+func (m *Machine) storedID(id string) string { return m.spellings.Resolve(id, m.hasID) }
+
+func (m *Machine) hasID(id string) bool { return m.txns[id] != nil }
 
 func (m *Machine) decide(t coordinator.Token, e Event) {
 	switch e := e.(type) {

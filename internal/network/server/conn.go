@@ -471,7 +471,7 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 		}
 		return req, nil
 	}
-	size, err := c.server.shapes.Check(h.Key, h.Version, body)
+	size, isMalformed, err := c.server.shapes.CheckText(h.Key, h.Version, body)
 	if err != nil {
 		return nil, err
 	}
@@ -491,6 +491,9 @@ func (c *Conn) decode(api *API, h wire.RequestHeader, body []byte, frame *wire.F
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s version %d: %w", wire.ErrShape, kmsg.NameForKey(h.Key), h.Version, err)
+	}
+	if isMalformed {
+		wire.ReplaceMalformed(req)
 	}
 	// The active controller may be Apache Kafka 4, which would refuse an old version. Version Min
 	// means the same, because the fields that it adds have their defaults.

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/auth/sasl"
 	"gregor/internal/base/clock"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -121,6 +122,7 @@ func (c *Conn) ContinueLogin(message []byte) (answer []byte, session time.Durati
 		return nil, 0, ErrNoLogin
 	}
 	answer, user, err := l.exchange.Next(message)
+	user = ident.Text(user)
 	// Re-authentication must not change the principal (KIP-368). Requests that are still pending
 	// were authorized for the first user.
 	if err == nil && user != "" && l.done && "User:"+user != c.principal {

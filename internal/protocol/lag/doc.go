@@ -1,6 +1,7 @@
 // Package lag defines the lag of a group, for the metrics, the doctor and the console: the records
 // that the group would get if it read on, and how long the first of them has waited. Markers,
-// aborted records, open transactions, compacted gaps and deleted records are no lag.
+// aborted records, open transactions, compacted gaps and deleted records are no lag. Neither are
+// the records of a topic that a running group no longer reads.
 //
 // The lag is found in two steps:
 //  1. The group's coordinator says where the group stands: [Committed] and [Shared].

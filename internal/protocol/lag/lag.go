@@ -15,6 +15,9 @@ type Position struct {
 	// Unfinished is the lag in offsets that a share group reports, or nil. It limits the count of
 	// records, because a share group finishes records out of order.
 	Unfinished *int64 `json:"-"`
+	// IsUnsubscribed is set if the group has members, and no longer reads the topic. No record
+	// waits for it there.
+	IsUnsubscribed bool `json:"-"`
 }
 
 // Times is what a coordinator knows about a position besides the offset. The fields are readings of

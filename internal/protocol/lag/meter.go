@@ -42,7 +42,9 @@ type asked struct {
 
 // isMissed reports whether the result is unknown, and the caller should say so. A single offset is
 // often a marker, which a user without the permission Read can never examine at Apache Kafka.
-func (a asked) isMissed() bool { return a.result.Records < 0 && a.result.Offsets != 1 }
+func (a asked) isMissed() bool {
+	return !a.IsUnsubscribed && a.result.Records < 0 && a.result.Offsets != 1
+}
 
 // Measure returns the lag of each position. It asks all leaders at once, and returns when ctx ends
 // at the latest. The error explains one of the unknown lags of partitions that have a leader.
@@ -72,6 +74,9 @@ func (m *Meter) Measure(ctx context.Context, c Cluster, positions []Position) ([
 	for i, p := range positions {
 		if p.Unfinished != nil {
 			lags[i] = lags[i].Within(*p.Unfinished)
+		}
+		if p.IsUnsubscribed {
+			lags[i] = Lag{Offsets: lags[i].Offsets}
 		}
 	}
 	return lags, <-failures
@@ -106,7 +111,7 @@ func (m *Meter) ask(ctx context.Context, id int32, leader kmsg.Requestor, all []
 
 func (m *Meter) requestFor(open map[ident.TopicPartition][]asked) *kmsg.ListOffsetsRequest {
 	req := request.NewListOffsets(request.Latest, ident.SortedPartitions(open)...)
-	req.UnknownTags.Set(lagTag, nil)
+	Ask(&req.UnknownTags)
 	for _, t := range req.Topics {
 		for i, p := range t.Partitions {
 			var questions []Question

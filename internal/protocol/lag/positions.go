@@ -23,14 +23,14 @@ type Group struct {
 }
 
 // Committed asks a coordinator for the positions of groups other than share groups. topicName
-// resolves the ids by which newer responses name topics. Apache Kafka tells neither the times nor
-// the partitions without a commit.
+// resolves the ids by which newer responses name topics. Apache Kafka does not tell the times, the
+// partitions without a commit, or the topics that are no longer read.
 func Committed(ctx context.Context, coordinator kmsg.Requestor, names []string, topicName func(ident.UUID) string) ([]Group, error) {
 	req := kmsg.NewPtrOffsetFetchRequest()
 	for _, name := range names {
 		g := kmsg.NewOffsetFetchRequestGroup()
 		g.Group = name
-		g.UnknownTags.Set(lagTag, nil)
+		Ask(&g.UnknownTags)
 		req.Groups = append(req.Groups, g)
 	}
 	resp, err := req.RequestWith(ctx, coordinator)
@@ -47,6 +47,7 @@ func Committed(ctx context.Context, coordinator kmsg.Requestor, names []string, 
 			times := Get[Times](&t.UnknownTags, len(t.Partitions))
 			for i, p := range t.Partitions {
 				at := Position{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: p.Offset}
+				at.IsUnsubscribed = IsUnsubscribed(&t.UnknownTags)
 				if len(times) == len(t.Partitions) {
 					at.Times = times[i]
 				}
@@ -64,6 +65,7 @@ func Shared(ctx context.Context, coordinator kmsg.Requestor, names []string) ([]
 	for _, name := range names {
 		g := kmsg.DescribeShareGroupOffsetsRequestGroup{GroupID: name}
 		wire.SetOwnUse(&g.UnknownTags)
+		Ask(&g.UnknownTags)
 		req.Groups = append(req.Groups, g)
 	}
 	resp, err := req.RequestWith(ctx, coordinator)
@@ -76,6 +78,7 @@ func Shared(ctx context.Context, coordinator kmsg.Requestor, names []string) ([]
 		for _, t := range r.Topics {
 			for _, p := range t.Partitions {
 				at := Position{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: p.StartOffset}
+				at.IsUnsubscribed = IsUnsubscribed(&t.UnknownTags)
 				if resp.Version >= 1 && p.Lag >= 0 {
 					at.Unfinished = new(p.Lag)
 				}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"unicode/utf8"
 )
 
 var (
@@ -21,9 +22,10 @@ const (
 
 // cursor decodes bytes. After the first error it returns zeros.
 type cursor struct {
-	b      []byte
-	memory int
-	err    error
+	b           []byte
+	memory      int
+	isMalformed bool // walk has passed a string that is not UTF-8
+	err         error
 }
 
 func (c *cursor) fail(err error) {
@@ -116,6 +118,10 @@ func (c *cursor) walk(sh *shape) {
 			if n > MaxStringBytes {
 				c.fail(fmt.Errorf("string of %d bytes", n))
 				return
+			}
+			if n <= len(c.b) && !utf8.Valid(c.b[:n]) {
+				c.isMalformed = true
+				c.memory += n * len("\uFFFD")
 			}
 			c.skip(n)
 			c.memory += n + sliceGrain

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"gregor/internal/protocol/ident"
 )
 
 // ErrHeader means that a request header is invalid.
@@ -46,7 +48,7 @@ func ReadNextHeader(frame []byte, clientID string) (h RequestHeader, body []byte
 	}
 	if n >= 0 {
 		if string(body[:n]) != clientID { // this comparison does not allocate a string
-			clientID = string(body[:n])
+			clientID = ident.Text(string(body[:n]))
 		}
 		h.ClientID, h.HasClientID = clientID, true
 		body = body[n:]

@@ -40,7 +40,7 @@ func AppendResponseMessage(dst []byte, correlationID int32, resp kmsg.Response) 
 	if encoded := resp.AppendTo(dst); encoded != nil {
 		return encoded
 	}
-	eachLongString(reflect.ValueOf(resp), "", func(field string, v reflect.Value) {
+	eachLongString(resp, func(field string, v reflect.Value) {
 		if !strings.HasSuffix(field, "ErrorMessage") {
 			return
 		}
@@ -56,24 +56,30 @@ func AppendResponseMessage(dst []byte, correlationID int32, resp kmsg.Response) 
 // string that is too long, but does not quote it, because it may be a secret.
 func TooLong(message interface{ Key() int16 }) error {
 	what := "a field"
-	eachLongString(reflect.ValueOf(message), "", func(field string, v reflect.Value) {
+	eachLongString(message, func(field string, v reflect.Value) {
 		what = fmt.Sprintf("the field %s of %d bytes (the limit is %d)", field, reflect.Indirect(v).Len(), MaxStringBytes)
 	})
 	return fmt.Errorf("cannot encode %s: %s is %w", kmsg.NameForKey(message.Key()), what, ErrTooLong)
 }
 
-// eachLongString calls found with each string or *string in v that is too long, and with the name
-// of its field.
-func eachLongString(v reflect.Value, field string, found func(field string, v reflect.Value)) {
-	switch target := reflect.Indirect(v); target.Kind() {
-	case reflect.String:
-		if target.Len() > MaxStringBytes {
+// eachLongString is like eachString, but finds only the strings that are too long.
+func eachLongString(message any, found func(field string, v reflect.Value)) {
+	eachString(reflect.ValueOf(message), "", func(field string, v reflect.Value) {
+		if reflect.Indirect(v).Len() > MaxStringBytes {
 			found(field, v)
 		}
+	})
+}
+
+// eachString calls found with each string or *string in v, and with the name of its field.
+func eachString(v reflect.Value, field string, found func(field string, v reflect.Value)) {
+	switch target := reflect.Indirect(v); target.Kind() {
+	case reflect.String:
+		found(field, v)
 	case reflect.Struct:
 		for f, value := range target.Fields() {
 			if f.IsExported() {
-				eachLongString(value, f.Name, found)
+				eachString(value, f.Name, found)
 			}
 		}
 	case reflect.Slice:
@@ -81,7 +87,7 @@ func eachLongString(v reflect.Value, field string, found func(field string, v re
 			return
 		}
 		for i := range target.Len() {
-			eachLongString(target.Index(i), field, found)
+			eachString(target.Index(i), field, found)
 		}
 	}
 }

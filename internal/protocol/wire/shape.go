@@ -81,16 +81,23 @@ func number(s string) int16 {
 // Check checks whether body is a message of this key and version. It returns how much memory the
 // decoded form needs besides the body. Like Kafka, it ignores bytes after the message.
 func (s *Shapes) Check(key, version int16, body []byte) (decodedBytes int, err error) {
+	decodedBytes, _, err = s.CheckText(key, version, body)
+	return decodedBytes, err
+}
+
+// CheckText is like Check, and also reports whether a string is not UTF-8. Only then does a request
+// need [ReplaceMalformed].
+func (s *Shapes) CheckText(key, version int16, body []byte) (decodedBytes int, isMalformed bool, err error) {
 	sh, err := s.shape(key, version)
 	if err != nil {
-		return 0, err
+		return 0, false, err
 	}
 	c := cursor{b: body}
 	c.walk(sh)
 	if c.err != nil {
-		return 0, fmt.Errorf("%w: key %d version %d at byte %d: %w", ErrShape, key, version, len(body)-len(c.b), c.err)
+		return 0, false, fmt.Errorf("%w: key %d version %d at byte %d: %w", ErrShape, key, version, len(body)-len(c.b), c.err)
 	}
-	return c.memory, nil
+	return c.memory, c.isMalformed, nil
 }
 
 func (s *Shapes) shape(key, version int16) (*shape, error) {
