@@ -188,6 +188,7 @@ func (s *scrape) fetchOffsets(ctx context.Context, req kmsg.Request) (kmsg.Respo
 func (s *scrape) sharePositions(ctx context.Context, id string) (all []position) {
 	resp := ask(ctx, func(done func(*kmsg.DescribeShareGroupOffsetsResponse)) {
 		req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}}
+		lag.Ask(&req.Groups[0].UnknownTags)
 		s.Broker.Groups.Describe(group.Share, id, req, func(resp kmsg.Response, _ *kerr.Error) {
 			r, _ := resp.(*kmsg.DescribeShareGroupOffsetsResponse)
 			done(r)
@@ -210,6 +211,7 @@ func (s *scrape) sharePositions(ctx context.Context, id string) (all []position)
 			})
 			if r.Err == nil && r.StartOffset >= 0 {
 				at := lag.Position{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: r.StartOffset}
+				at.IsUnsubscribed = lag.IsUnsubscribed(&t.UnknownTags)
 				all = append(all, position{group: id, Position: at, done: int64(max(r.Completed, 0))})
 			}
 		}
