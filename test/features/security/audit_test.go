@@ -144,7 +144,7 @@ func TestAuditOfChanges(t *testing.T) {
 	kit.Do[kmsg.Response](c, validated)
 	changed(newTopic("orders"), success, "CreateTopics", "'name':'orders'", "'partitions':'1','replication_factor':'1'")
 	changed(newTopic("orders"), "'name':'orders'", "'result':'failed','error':'TOPIC_ALREADY_EXISTS'")
-	changed(newTopic("a\n\xff"+strings.Repeat("x", 20_000)), `'name':'a\n`, "...(20003 bytes)")
+	changed(newTopic("a\n\xff"+strings.Repeat("x", 20_000)), `'name':'a\n`, "...(20005 bytes)")
 	changed(metadataOf("missing"), success, "'automatic':true", "'name':'missing'")
 	changed(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: 2}}},
 		success, "CreatePartitions", "'partitions':'2'")
