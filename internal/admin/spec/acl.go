@@ -3,7 +3,6 @@ package spec
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 	"strings"
 
 	"gregor/internal/auth/acl"
@@ -57,22 +56,6 @@ func (a ACL) limits(b ACL) bool {
 		a.includes(kmsg.ACLOperationDescribe) || a.includes(kmsg.ACLOperationDescribeConfigs)
 	return a.denies() && !b.denies() && sharesOperation && a.Resource == b.Resource &&
 		(a.covers(b.Name) || b.covers(a.Name)) && (a.isFor(b.Principal) || b.isFor(a.Principal))
-}
-
-// whyUnmatched says why no request will match the binding as its author has meant it, or returns
-// "". Clusters accept such bindings.
-func (a ACL) whyUnmatched() string {
-	_, notAddress := netip.ParseAddr(a.Host)
-	kind, name, _ := strings.Cut(a.Principal, ":")
-	switch {
-	case notAddress != nil && a.Host != "*" && !strings.Contains(a.Host, "/"):
-		return "a host must be an IP address, a range such as 10.0.0.0/24, or *"
-	case kind != "User" && strings.EqualFold(kind, "User"):
-		return "the type of a principal is case-sensitive; write User:" + name
-	case strings.HasSuffix(a.Name, "*") && !a.isWildcard():
-		return "* is a wildcard only as a whole literal name; for a prefix, leave it out and write pattern: prefixed"
-	}
-	return ""
 }
 
 // compare sorts by principal, and puts bindings next to each other that differ only in the

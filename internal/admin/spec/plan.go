@@ -83,7 +83,7 @@ func NewPlan(ctx context.Context, client Client, wanted *Cluster, o Options) (*P
 	if err := s.prepareHandover(ctx, handover{has: has, changes: p.Changes, caller: o.Caller}); err != nil {
 		return nil, err
 	}
-	p.refuseIdleDenials()
+	p.refuseUnmatched()
 	p.comparePasswords(ctx, has, o)
 	if err := s.findLosses(ctx, has, p.Changes); err != nil {
 		return nil, err
@@ -95,12 +95,20 @@ func NewPlan(ctx context.Context, client Client, wanted *Cluster, o Options) (*P
 	return p, nil
 }
 
-// refuseIdleDenials refuses new denials that would not protect what their author thinks. Those that
-// the cluster has already are no mistake, so that an export matches its cluster.
-func (p *Plan) refuseIdleDenials() {
+// refuseUnmatched refuses new ACLs and limits that would not do what their author thinks. Those
+// that the cluster has already are no mistake, so that an export matches its cluster.
+func (p *Plan) refuseUnmatched() {
 	for _, c := range p.Changes {
-		if c.Part == ACLs && c.Action == Create && c.acl.denies() && c.acl.whyUnmatched() != "" {
-			c.Refusal, c.IsMistake = "it would deny nothing: "+c.acl.whyUnmatched(), true
+		var err error
+		switch {
+		case c.Action != Create:
+		case c.Part == ACLs:
+			err = CheckACL(c.acl.creation())
+		case c.Part == Quotas:
+			err = CheckQuota(c.quota.Entity)
+		}
+		if err != nil {
+			c.Refusal, c.IsMistake = err.Error(), true
 		}
 	}
 }

@@ -148,25 +148,6 @@ var (
 	}
 )
 
-// supported lists the valid operations for each resource type, besides All.
-var supported = map[kmsg.ACLResourceType][]kmsg.ACLOperation{
-	kmsg.ACLResourceTypeTopic: {
-		kmsg.ACLOperationRead, kmsg.ACLOperationWrite, kmsg.ACLOperationCreate, kmsg.ACLOperationDescribe, kmsg.ACLOperationDelete,
-		kmsg.ACLOperationAlter, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs,
-	},
-	kmsg.ACLResourceTypeGroup: {
-		kmsg.ACLOperationRead, kmsg.ACLOperationDescribe, kmsg.ACLOperationDelete,
-		kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs,
-	},
-	kmsg.ACLResourceTypeCluster: {
-		kmsg.ACLOperationCreate, kmsg.ACLOperationClusterAction, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs,
-		kmsg.ACLOperationIdempotentWrite, kmsg.ACLOperationAlter, kmsg.ACLOperationDescribe,
-	},
-	kmsg.ACLResourceTypeTransactionalId: {kmsg.ACLOperationDescribe, kmsg.ACLOperationWrite, acl.TwoPhaseCommit},
-	kmsg.ACLResourceTypeDelegationToken: {kmsg.ACLOperationDescribe},
-	kmsg.ACLResourceTypeUser:            {kmsg.ACLOperationCreateTokens, kmsg.ACLOperationDescribeTokens},
-}
-
 // operations returns the operations that the options specify for one resource.
 func (f *options) operations(p pattern) ([]kmsg.ACLOperation, error) {
 	var ops []kmsg.ACLOperation
@@ -191,9 +172,9 @@ func (f *options) operations(p pattern) ([]kmsg.ACLOperation, error) {
 	}
 	for _, word := range f.operation.Values() {
 		op := operationOf(word)
-		if op != kmsg.ACLOperationAll && !slices.Contains(supported[p.kind], op) {
+		if op != kmsg.ACLOperationAll && !slices.Contains(acl.Operations[p.kind], op) {
 			names := []string{}
-			for _, op := range supported[p.kind] {
+			for _, op := range acl.Operations[p.kind] {
 				names = append(names, acl.OperationName(op))
 			}
 			return nil, tool.Usagef("ResourceType %s only supports operations [%s, ALL]", p.kind, strings.Join(names, ", "))

@@ -133,16 +133,21 @@ func TestASecretSettingHidesNoTopics(t *testing.T) {
 	}
 }
 
-func TestADenialThatNeverMatchesIsNotCreated(t *testing.T) {
+func TestAnEntryThatNeverMatchesIsNotCreatedButStaysManageable(t *testing.T) {
 	c := start(t)
 	for _, entry := range []string{
 		"principal: User:a, topic: t, host: db.example", "principal: User:a, topic: t, host: 10.0.0.*",
 		"principal: user:a, topic: t", "principal: User:a, topic: pay*", "principal: User:a, topic: '*', pattern: prefixed",
+		"principal: User:a, topic: 'a, b'",
 	} {
 		c.changesNothing("", "acls:\n- {deny: [Read], "+entry+"}", "line 2: ", "would deny nothing")
 	}
+	c.changesNothing("", "acls:\n- {principal: 'User: a', topic: t, allow: [Read]}", "line 2: ", "would allow nothing")
+	c.changesNothing("", "quotas:\n- {user: User:a, limits: {producer_byte_rate: 1}}", "line 2: ", "would limit nobody")
 	c.run("acls --add --deny-principal User:a --operation Read --topic pay*", "", 0)
-	c.apply("--check", c.run("export", "", 0, "pay*"), 0)
+	c.run("configs --alter --user User:a --add-config producer_byte_rate=1", "", 0)
+	c.apply("--check", c.run("export", "", 0, "pay*", "user: User:a"), 0)
+	c.apply("--execute --prune", "acls: []\nquotas: []", 0, "Made 2 changes")
 }
 
 func TestLiftingAProtectionAndUsingThatTakesTwoApplies(t *testing.T) {
