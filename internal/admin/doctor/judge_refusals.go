@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// ConsoleClientID is the client id of the web console.
+const ConsoleClientID = "gregor-console"
+
 // judgeRefusals returns one finding for each reason and severity among the brokers' refusals.
 func judgeRefusals(f *facts) (found findings) {
 	var rows []refusal.Row
@@ -59,6 +62,10 @@ func severityOfRefusal(row refusal.Row, now time.Time) Status {
 	age := now.Sub(row.Last)
 	switch {
 	case row.Reason == refusal.OldClient: // The check of problems names these clients.
+		return StatusOK
+	// The console finds out by trying what its user may see, and which mechanism has the password.
+	// It shows its user all other refusals. Only somebody who keeps guessing passwords is news.
+	case row.ClientID == ConsoleClientID && (row.Reason != refusal.LoginFailed || !row.GoesOn(now)):
 		return StatusOK
 	case age > refusal.Recent && stopsRecords(row):
 		return StatusNote

@@ -50,6 +50,21 @@ func TestOnlyLostRecordsAndLastingRefusalsAreWarnings(t *testing.T) {
 	}
 }
 
+func TestOfTheConsolesRefusalsOnlyLastingFailedLoginsAreFindings(t *testing.T) {
+	for _, c := range []struct {
+		reason refusal.Reason
+		lasted time.Duration
+		want   int
+	}{{refusal.Denied, 0, 0}, {refusal.Denied, time.Hour, 0}, {refusal.LoginFailed, 0, 0}, {refusal.LoginFailed, time.Hour, 1}} {
+		f := healthy()
+		key := refusal.Key{Reason: c.reason, ClientID: ConsoleClientID}
+		f.Brokers[1].Refusals.Rows = []refusal.Row{{Key: key, Since: f.Time.Add(-c.lasted), Last: f.Time}}
+		if found := judgeRefusals(f); len(found) != c.want {
+			t.Errorf("%+v: got %v", c, found)
+		}
+	}
+}
+
 func TestTheRefusalsOfARollingRestartAreNoWarning(t *testing.T) {
 	for _, reason := range []refusal.Reason{refusal.Unavailable, refusal.Sequence} {
 		for pause, want := range map[time.Duration]Status{20 * time.Second: StatusNote, time.Second: StatusWarning} {
