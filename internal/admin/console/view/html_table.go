@@ -28,7 +28,7 @@ func (t *Table) rows() g.Node {
 	}
 	return h.Div(h.Class("scroll"), h.TabIndex("0"), h.Role("region"), h.Aria("label", t.Name), h.Table(
 		h.THead(h.Tr(g.Map(t.Columns, t.heading))),
-		h.TBody(g.Map(t.Rows, Row.node)),
+		h.TBody(g.Map(t.Rows, t.row)),
 	))
 }
 
@@ -45,7 +45,14 @@ func (t *Table) heading(name string) g.Node {
 	return h.Th(h.Scope("col"), g.If(sorted == column, h.Aria("sort", direction)), h.A(href(t.sortURL(column)), g.Text(name)))
 }
 
-func (r Row) node() g.Node { return h.Tr(g.Map(r, func(c Cell) g.Node { return h.Td(c.node()) })) }
+// row gives each cell the name of its column, which a narrow screen shows in place of the heading.
+func (t *Table) row(r Row) g.Node {
+	cells := make(g.Group, len(r))
+	for i, c := range r {
+		cells[i] = h.Td(g.Iff(i < len(t.Columns), func() g.Node { return h.Data("column", t.Columns[i]) }), c.node())
+	}
+	return h.Tr(cells)
+}
 
 func (c Cell) node() g.Node {
 	return g.Group{c.own(), g.Map(c.More, func(more Cell) g.Node { return g.Group{g.Text(" "), more.node()} })}
