@@ -10,6 +10,7 @@ import (
 
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/admin/console/pages"
+	"gregor/internal/admin/doctor"
 	"gregor/internal/auth/audit"
 	"gregor/internal/registry/client"
 )
@@ -18,7 +19,7 @@ import (
 // browser's address because the brokers see only the console's. user is empty if nobody is logged
 // in.
 func auditClient(r *http.Request, user string) audit.Client {
-	client := audit.Client{ClientID: "gregor-console"}
+	client := audit.Client{ClientID: doctor.ConsoleClientID}
 	if user != "" {
 		client.Principal = "User:" + user
 	}

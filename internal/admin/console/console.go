@@ -13,6 +13,7 @@ import (
 	"gregor/internal/admin/console/search"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/auth/audit"
+	"gregor/internal/auth/login"
 	"gregor/internal/auth/tls"
 	"gregor/internal/base/memory"
 	"gregor/internal/registry/serde"
@@ -25,6 +26,9 @@ type Options struct {
 	// Mechanisms lists the SASL mechanisms to try for a login, in order; see PasswordMechanisms. If
 	// it is empty, the console requires no login.
 	Mechanisms []string
+	// PasswordVersion returns a value that changes when a user is deleted or gets another password.
+	// It is needed only with Mechanisms.
+	PasswordVersion func(user string) login.PasswordVersion
 	// InsecureHost, if not nil, lets other machines use the console even if it requires no login.
 	// The function reports whether the host name in a request is allowed.
 	InsecureHost func(*http.Request) bool

@@ -17,6 +17,7 @@ import (
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/pages"
 	"gregor/internal/admin/console/search"
+	"gregor/internal/auth/login"
 	"gregor/test/kit"
 )
 
@@ -161,15 +162,15 @@ func TestSlotStaysOccupiedForAsLongAsItsWorkTook(t *testing.T) {
 
 func TestALogoutForgetsTheSearchesOfThatSession(t *testing.T) {
 	c := newConsole(t, "PLAIN")
-	login := func() (token string, hasSearch func() bool) {
+	logIn := func() (token string, hasSearch func() bool) {
 		kafka := kit.MustGet(cluster.New("broker.invalid:1", noBroker, nil))
-		token, _ = c.sessions.add("ann", kafka, nil)
+		token, _ = c.sessions.add("ann", login.PasswordVersion{}, kafka, nil)
 		owner := search.Owner{Session: kafka}
 		id := c.searches.Add(owner, search.Source{}, &search.Query{}, nil).ID
 		return token, func() bool { return c.searches.Find(owner, id) != nil }
 	}
-	token, endedHasSearch := login()
-	_, otherHasSearch := login()
+	token, endedHasSearch := logIn()
+	_, otherHasSearch := logIn()
 	ask(c, "POST", "/logout", "", "Cookie", c.cookie(token).Name+"="+token)
 	if endedHasSearch() || !otherHasSearch() {
 		t.Errorf("the ended session has its search: %v, and the other: %v; want false and true", endedHasSearch(), otherHasSearch())
@@ -180,27 +181,27 @@ func TestSessionsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		all := sessions{searches: search.New(t.Context())}
 		defer all.close()
-		login := func(user string) string {
+		logIn := func(user string) string {
 			<-time.After(time.Second)
 			kafka, err := cluster.New("broker.invalid:1", noBroker, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			token, ok := all.add(user, kafka, nil)
+			token, ok := all.add(user, login.PasswordVersion{}, kafka, nil)
 			if !ok {
 				kafka.Close()
 			}
 			return token
 		}
-		idle, active, oldest := login("idle"), login("active"), login("greedy")
+		idle, active, oldest := logIn("idle"), logIn("active"), logIn("greedy")
 		for range maxUserSessions {
-			login("greedy")
+			logIn("greedy")
 		}
 		if all.use(oldest) != nil || all.use(idle) == nil {
 			t.Error("a user with too many sessions must lose the oldest of their own")
 		}
 		for i := range maxSessions {
-			if got, want := login(fmt.Sprint(i)) != "", i < maxSessions-maxUserSessions-2; got != want {
+			if got, want := logIn(fmt.Sprint(i)) != "", i < maxSessions-maxUserSessions-2; got != want {
 				t.Fatalf("login %d: got %v, want %v", i, got, want)
 			}
 		}

@@ -51,11 +51,10 @@ func (c *Console) finish(w http.ResponseWriter, r *http.Request, req *pages.Requ
 // does not count as idle.
 func (c *Console) whileLoggedIn(r *http.Request) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(r.Context())
-	token := c.token(r)
 	if c.open == nil {
 		go func() {
 			for clock.Sleep(ctx, updateInterval) {
-				if c.sessions.use(token) == nil {
+				if c.sessionOf(r) == nil {
 					cancel(errors.New("the session has ended; log in again"))
 				}
 			}

@@ -98,6 +98,8 @@ func (c *Console) connect(ctx context.Context, user, password string) (*cluster.
 
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	user := r.PostForm.Get("user")
+	// Read the version before the login, so that a change during the login ends the session.
+	version := c.o.PasswordVersion(user)
 	var kafka *cluster.Client
 	var err error
 	if !c.logins.run(r.Context(), loginCooldown, func() { kafka, err = c.connect(r.Context(), user, r.PostForm.Get("password")) }) {
@@ -117,7 +119,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	c.sessions.end(c.token(r))
 	// This cannot fail, because the options were validated when the console was created.
 	schemas, _ := c.o.Registry.forUser(user, r.PostForm.Get("password"), c.schemaCache)
-	token, ok := c.sessions.add(user, kafka, schemas)
+	token, ok := c.sessions.add(user, version, kafka, schemas)
 	if !ok {
 		kafka.Close()
 		c.write(w, http.StatusTooManyRequests, loginPage(r, "Too many users are logged in. Try later, or at another broker."))
@@ -152,10 +154,16 @@ func (c *Console) token(r *http.Request) string {
 	return ""
 }
 
-// sessionOf returns the request's session, or nil if the user must log in.
+// sessionOf returns the request's session, or nil if the user must log in. A session ends when its
+// user is deleted or gets another password, even if its connections to the brokers are still open.
 func (c *Console) sessionOf(r *http.Request) *session {
 	if c.open != nil {
 		return c.open
 	}
-	return c.sessions.use(c.token(r))
+	s := c.sessions.use(c.token(r))
+	if s != nil && s.password != c.o.PasswordVersion(s.user) {
+		c.sessions.end(c.token(r))
+		return nil
+	}
+	return s
 }

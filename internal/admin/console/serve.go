@@ -37,18 +37,11 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 		c.stream(w, r, route, req)
 		return
 	}
-	var refused error
+	var result outcome
 	if r.Method == http.MethodPost {
-		var next string
-		refused = c.runLimited(r, route.IsCostly(req, req.Form.Get("action")), func(ctx context.Context) (err error) {
-			next, err = route.Act(ctx, req)
-			return err
-		})
-		c.auditAction(r, s.user, refused)
-		if refused == nil && req.Answer == "" {
-			c.o.Logger.Info("console action", "action", req.Form.Get("action"),
-				"page", r.URL.Path+view.With(req.Query), "user", view.Line(s.user, 100), "from", r.RemoteAddr)
-			http.Redirect(w, r, next, http.StatusSeeOther)
+		result = s.submissions.once(r, func() outcome { return c.act(r, route, req) })
+		if result.next != "" {
+			http.Redirect(w, r, result.next, http.StatusSeeOther)
 			return
 		}
 	}
@@ -60,7 +53,7 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	err := c.runLimited(r, route.IsCostly(req, ""), func(ctx context.Context) error { return route.Fill(ctx, req, page) })
 	if r.Method == http.MethodPost {
 		page.Refill(r.PostForm)
-		page.Done, err = req.Answer, cmp.Or(refused, err)
+		page.Done, err = req.Answer, cmp.Or(result.err, err)
 	}
 	isSent := false
 	if err == nil {
@@ -72,10 +65,29 @@ func (c *Console) serve(w http.ResponseWriter, r *http.Request, route pages.Rout
 	case err != nil:
 		var status int
 		status, page.Problem = pages.Explain(err)
+		if result.isInDoubt() {
+			page.Problem = "The change may have been made, so look before you repeat it. " + page.Problem
+		}
 		c.write(w, status, page)
 	case !isSent:
 		c.write(w, http.StatusOK, page)
 	}
+}
+
+// act runs the action of a submitted form, and records it in the logs.
+func (c *Console) act(r *http.Request, route pages.Route, req *pages.Request) outcome {
+	var next string
+	err := c.runLimited(r, route.IsCostly(req, req.Form.Get("action")), func(ctx context.Context) (err error) {
+		next, err = route.Act(ctx, req)
+		return err
+	})
+	c.auditAction(r, req.User, err)
+	if err != nil || req.Answer != "" {
+		return outcome{err: err}
+	}
+	c.o.Logger.Info("console action", "action", req.Form.Get("action"),
+		"page", r.URL.Path+view.With(req.Query), "user", view.Line(req.User, 100), "from", r.RemoteAddr)
+	return outcome{next: next}
 }
 
 // runLimited runs f with a timeout, and limits how many such calls run at once. f is not cancelled

@@ -9,6 +9,7 @@ import (
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/pages"
 	"gregor/internal/admin/console/search"
+	"gregor/internal/auth/login"
 )
 
 const (
@@ -21,13 +22,15 @@ const (
 // session is one user's login to the console. Its Kafka client keeps the password, because each new
 // connection must log in.
 type session struct {
-	user     string
-	kafka    *cluster.Client
-	schemas  *pages.Schemas // nil without a registry
-	previews pages.Previews
-	checkups background.Checkups
-	began    time.Time
-	expiry   *time.Timer
+	user        string
+	password    login.PasswordVersion // password identifies what the user has logged in with.
+	kafka       *cluster.Client
+	schemas     *pages.Schemas // nil without a registry
+	previews    pages.Previews
+	submissions submissions
+	checkups    background.Checkups
+	began       time.Time
+	expiry      *time.Timer
 }
 
 type sessions struct {
@@ -40,7 +43,7 @@ type sessions struct {
 
 // add creates a session and returns its token, or false if the session limit is reached. A user who
 // already has maxUserSessions loses the oldest session, so that one user cannot occupy them all.
-func (all *sessions) add(user string, kafka *cluster.Client, schemas *pages.Schemas) (string, bool) {
+func (all *sessions) add(user string, password login.PasswordVersion, kafka *cluster.Client, schemas *pages.Schemas) (string, bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	oldest, own := "", 0
@@ -63,11 +66,12 @@ func (all *sessions) add(user string, kafka *cluster.Client, schemas *pages.Sche
 	}
 	token := rand.Text()
 	all.byToken[token] = &session{
-		user:    user,
-		kafka:   kafka,
-		schemas: schemas,
-		began:   time.Now(),
-		expiry:  time.AfterFunc(sessionIdle, func() { all.end(token) }),
+		user:     user,
+		password: password,
+		kafka:    kafka,
+		schemas:  schemas,
+		began:    time.Now(),
+		expiry:   time.AfterFunc(sessionIdle, func() { all.end(token) }),
 	}
 	return token, true
 }

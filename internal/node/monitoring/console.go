@@ -1,6 +1,7 @@
 package monitoring
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -8,6 +9,7 @@ import (
 
 	"gregor/internal/admin/console"
 	"gregor/internal/admin/console/pages"
+	"gregor/internal/auth/login"
 	"gregor/internal/auth/tls"
 	"gregor/internal/base/health"
 	"gregor/internal/config"
@@ -39,11 +41,13 @@ func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 		HTTPS:  address.Scheme == "https",
 		Audit:  h.o.Audit,
 		Logger: h.o.Logger,
-		Node:   pages.Node{ID: h.parts.NodeID},
+		Node:   pages.Node{ID: h.parts.NodeID, TrashRetentionMs: h.trashRetentionMs},
 	}
 	if o.Mechanisms, err = consoleMechanisms(v, address, l); err != nil {
 		return nil, err
 	}
+	o.PasswordVersion = func(user string) login.PasswordVersion { return h.loginsAt(l).PasswordVersion(user) }
+	o.Node.Mechanisms = func() []string { return h.clientMechanisms(l) }
 	if o.Dial, err = h.consoleDialer(v, l); err != nil {
 		return nil, fmt.Errorf("web.console cannot use listener %s: %w", l.Name, err)
 	}
@@ -59,6 +63,26 @@ func (h *Listener) newConsole(v *config.Values) (web.Console, error) {
 		o.InsecureHost = h.openToEverybody(v, address)
 	}
 	return console.New(o)
+}
+
+func (h *Listener) trashRetentionMs() int64 {
+	return h.parts.Controller.Committed().TrashRetentionMs(h.parts.NodeID, h.o.Live.Load().Static())
+}
+
+// loginsAt returns the logins that are in force at a listener. Without SASL there are none.
+func (h *Listener) loginsAt(l config.Listener) *login.Listener {
+	return cmp.Or(h.o.Listeners.BrokerLogins.Of(l.Name), new(login.Listener))
+}
+
+// clientMechanisms returns the SASL mechanisms of the console's listener, and of the others that
+// are meant for clients.
+func (h *Listener) clientMechanisms(ofConsole config.Listener) (all []string) {
+	for _, l := range h.o.Listeners.Advertised() {
+		if l.Name == ofConsole.Name || !h.o.Listeners.Configured.IsBetweenNodes(l) {
+			all = append(all, h.loginsAt(l).Mechanisms()...)
+		}
+	}
+	return all
 }
 
 func isInsecure(v *config.Values) bool { return v.String("web.console") == "insecure" }

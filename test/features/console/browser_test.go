@@ -32,7 +32,7 @@ type browser struct {
 	base string
 }
 
-func newBrowser(t *testing.T) *browser {
+func newBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) *browser {
 	t.Helper()
 	if os.Getenv("GREGOR_BROWSER") != "1" {
 		t.Skip("set GREGOR_BROWSER=1 to test in Chromium")
@@ -40,7 +40,8 @@ func newBrowser(t *testing.T) *browser {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Minute)
 	t.Cleanup(cancel)
-	ctx, cancel = chromedp.NewExecAllocator(ctx, append(chromedp.DefaultExecAllocatorOptions[:], chromedp.NoSandbox, chromedp.DisableGPU,
+	options = append(chromedp.DefaultExecAllocatorOptions[:], options...)
+	ctx, cancel = chromedp.NewExecAllocator(ctx, append(options, chromedp.NoSandbox, chromedp.DisableGPU,
 		chromedp.WSURLReadTimeout(kit.Patience),
 		chromedp.Flag("disable-lcd-text", true),
 		chromedp.Flag("force-prefers-reduced-motion", true), chromedp.Flag("no-proxy-server", true),
@@ -68,7 +69,7 @@ func withConsole(extra ...string) []string {
 
 func consoleURL(t *testing.T, s *kit.Server) string {
 	t.Helper()
-	return kit.AwaitMatch(t, s.Log, `serving HTTP.*(http://localhost:\d+)`)[1]
+	return kit.AwaitMatch(t, s.Log, `serving HTTP.*(https?://localhost:\d+)`)[1]
 }
 
 // start starts one broker, and a browser for its console.
@@ -101,6 +102,8 @@ const flaws = `() => Object.entries({
 	"something from elsewhere": performance.getEntriesByType("resource").some(r => !r.name.startsWith(location.origin)),
 	"200 KB or more": performance.getEntries().reduce((sum, e) => sum + (e.initiatorType != "other" && e.decodedBodySize || 0), 0) >= 200000,
 	"wider than the screen": document.documentElement.scrollWidth > innerWidth,
+	"a cell off a phone's screen": innerWidth < 400 &&
+		[...document.querySelectorAll("td, td *")].some(e => e.getBoundingClientRect().right > innerWidth),
 	"not one heading": document.querySelectorAll("h1").length != 1,
 	"an input without label": [...document.querySelectorAll("input:not([type=hidden]), select, textarea")].some(e => !e.labels.length),
 	"a control without name": [...document.querySelectorAll("a, button, th")].some(e => !e.textContent.trim()),
@@ -129,6 +132,15 @@ func (b *browser) navigateBy(function string, args ...any) {
 	b.navigate(chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 		_, err := chromedp.Evaluate[bool](call(function, args...)+", true")(ctx, t)
 		return err
+	}))
+}
+
+// navigateDuring waits for the page that the browser loads because of a change elsewhere.
+func (b *browser) navigateDuring(change func()) {
+	b.t.Helper()
+	b.navigate(chromedp.Func(func(context.Context, *chromedp.Target) error {
+		change()
+		return nil
 	}))
 }
 

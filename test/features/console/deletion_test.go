@@ -41,6 +41,9 @@ func TestRecordsAreDeletedExactlyAsPreviewed(t *testing.T) {
 
 	b.open("/topic/delete-records?name=log&before=time&at=510m")
 	b.see("main", "up to 1 record in 2 partitions")
+	b.refused("to confirm", "delete-records", "confirm=wrong")
+	b.submit("ask")
+	b.count("[role=alert]", 0)
 	b.submit("ask", "before=the end", "at=")
 	kit.Produce(t, producer, &kgo.Record{Topic: "log"})
 	b.act("delete-records", "confirm=log")

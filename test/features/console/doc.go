@@ -12,6 +12,8 @@
 //   - balancing plans and runs, and which user owns them;
 //   - mirrors with their lag, errors and pauses;
 //   - logins, users, ACLs, quotas and web.console=insecure;
+//   - HTTPS, ZooKeeper mode and a separate schema registry;
+//   - forms that arrive twice;
 //   - markup in names and records, and requests from another site;
 //   - lists, the busiest topics, warnings and findings with 3,000 topics;
 //   - the size and load time of pages (-partitions sets the scale).

@@ -130,7 +130,7 @@ func TestASearchWithoutARegistryDoesNotSilentlyTakeShortRecordsForNumbers(t *tes
 	page := logRecords + "&from=oldest&where="
 	s.expect(http.StatusOK, page+"value.n>1", "The search is incomplete.", "has no schema registry")
 	s.expect(http.StatusBadRequest, page+"value.n>1&export=json", "without its schema")
-	s.expect(http.StatusOK, page+"value>1", "reached the end", "may have a schema")
+	s.expect(http.StatusOK, page+"value>1", "The search is incomplete.", "may have a schema")
 	s.expect(http.StatusBadRequest, logRecords+"&text=ab&export=json", "offset 0 of partition 0", "may have a schema")
 	s.expect(http.StatusOK, page+"value>1&export=json", "long")
 	s.expect(http.StatusOK, logRecords+"&text=ab&export=json&value-as=text", "AAAAAAEEYWI=")
@@ -146,7 +146,7 @@ func TestASearchWarnsOfUncertainTypes(t *testing.T) {
 	t.Cleanup(registry.Close)
 	s := newSite(t, 1, "web.console.schema.registry.url="+registry.URL)
 	kit.Produce(t, s.producer, &kgo.Record{Topic: "log", Value: []byte{0, 0, 0, 0, 1, 4, 0, 2, 8, 5}})
-	s.expect(http.StatusOK, logRecords+"&from=oldest&where=value.paid>1", "an uncertain Protobuf type")
+	s.expect(http.StatusOK, logRecords+"&from=oldest&where=value.paid>1", "The search is incomplete.", "an uncertain Protobuf type")
 	s.expect(http.StatusBadRequest, logRecords+"&where=value.paid>9&export=json", "Protobuf type is uncertain")
 }
 

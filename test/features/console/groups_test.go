@@ -23,6 +23,8 @@ func TestGroups(t *testing.T) {
 		b.submit("ask", "topic="+topic, "to=newest")
 		b.refused("has members", "reset", "confirm="+kind)
 		b.see("td:nth-child(3)", "2")
+		b.submit("ask") // The same preview again must load a page.
+		b.count("[role=alert]", 0)
 		leave()
 		// The reset must use the offsets that the preview showed, even if the topic has grown
 		// since.
@@ -32,11 +34,13 @@ func TestGroups(t *testing.T) {
 	}
 	kit.Produce(t, kit.Client(t, s.Addr), &kgo.Record{Topic: "streams-input"})
 	b.see("#summary", "rising")
+	b.review("group")
 	b.open("/group/reset?name=streams&to=oldest")
 	b.destroy("reset", "streams")
 	b.see("#offsets", "streams-input 0 0 4 4")
 	b.destroy("delete-group", "streams")
 	b.count("tbody tr", 3)
+	b.review("groups")
 
 	b.open("/group/settings?name=share&key=share.auto.offset.reset")
 	b.act("set", "value=earliest")

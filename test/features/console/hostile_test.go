@@ -18,7 +18,7 @@ import (
 const markup = `"'><img src=x onerror=injected=1>&a=#/..`
 
 func TestHostileInput(t *testing.T) {
-	b, s := start(t, authorizer, "super.users=User:ANONYMOUS")
+	b, s := startWithScram(t)
 	kit.CreateTopic(t, s.Addr, "log", 1)
 	const name, shown = markup + "\n\ndata: \u202e", markup + `\n\ndata: \u202e`
 	b.open("/") // open the page first, so that the names arrive as server-sent events
@@ -61,7 +61,7 @@ func TestHostileInput(t *testing.T) {
 	b.act("create-user", "name="+markup, "password=x")
 	b.follow(markup)
 	b.follow("ACLs")
-	b.act("create-acl", "principal=User:"+markup, "resource="+markup)
+	b.act("create-acl", "principal=User:"+markup, "type=group", "resource="+markup)
 	b.follow("User:" + markup)
 	b.see("h2", markup)
 	b.open("/topics?done=" + url.QueryEscape(markup) + "&filter=" + url.QueryEscape(markup))

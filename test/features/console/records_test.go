@@ -234,3 +234,20 @@ func TestAvroIsReadAndWrittenAsPeopleMeanIt(t *testing.T) {
 		s.expect(http.StatusOK, path, "19.99", `tea\u0090`)
 	}
 }
+
+func TestATypedTimeCountsUntilAnotherStartIsChosen(t *testing.T) {
+	b, s := start(t)
+	kit.CreateTopic(t, s.Addr, "log", 1)
+	kit.Produce(t, kit.Client(t, s.Addr), &kgo.Record{Topic: "log", Timestamp: time.Now().Add(-time.Hour)}, &kgo.Record{Topic: "log"})
+	b.open(logRecords)
+	b.submit("ask", "at=30m")
+	b.see("[name=from] :checked", "time")
+	b.count("tbody tr", 1)
+	b.eval(`() => {
+		const from = document.forms.ask.elements.from;
+		from.value = "newest";
+		from.dispatchEvent(new Event("change", {bubbles: true}));
+	}`)
+	b.submit("ask")
+	b.count("tbody tr", 2)
+}

@@ -19,9 +19,7 @@ func TestRefusalsSayWhyRecordsDoNotArrive(t *testing.T) {
 	kit.Dial(t, s.Addr).Ask(9, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("porfiles")}}})
 	b.see("#refusals", "invalid record", "<b>shipper</b>", "without key", "acks=0", "unknown topic", "porfiles")
 	b.see("#advice", "A compacted topic needs keys")
-	if b.eval(`() => [...document.querySelectorAll("td")].some(e => e.getBoundingClientRect().right > innerWidth)`) == "true" {
-		t.Error("a part of a refusal is off a phone's screen")
-	}
+	b.check()
 	b.review("refusals")
 	b.open("/topic/refusals?name=profiles")
 	b.count("tbody tr", 1)

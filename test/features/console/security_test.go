@@ -10,6 +10,35 @@ import (
 
 const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
+// startWithScram starts an open console for a super user, and a second listener that has only
+// SCRAM-SHA-256.
+func startWithScram(t *testing.T) (*browser, *kit.Server) {
+	b, port := newBrowser(t), kit.FreePort(t)
+	s := kit.Start(t, kit.Options{Ours: true, Port: port, Extra: withConsole(
+		authorizer, "super.users=User:ANONYMOUS", "web.console.listener.name=PLAINTEXT", "sasl.enabled.mechanisms=SCRAM-SHA-256",
+		fmt.Sprintf("listeners=PLAINTEXT://localhost:%d,SASL_PLAINTEXT://localhost:0", port),
+	)})
+	b.base = consoleURL(t, s)
+	return b, s
+}
+
+func TestFormsRefuseUsersACLsAndQuotasThatCannotWork(t *testing.T) {
+	b, _ := startWithScram(t)
+	b.open("/users")
+	if got := b.text("[name=mechanism] option"); got != "SCRAM-SHA-256" {
+		t.Errorf("the form offers %q, want only SCRAM-SHA-256", got)
+	}
+	b.eval(`() => document.querySelector("option").value = "SCRAM-SHA-512"`)
+	b.refused("could not log in", "create-user", "name=alice", "password=x")
+	b.open("/acls")
+	b.refused("deny nothing", "create-acl", "permission=deny", "principal=User:alice", "resource=a, b")
+	b.refused("write User:alice", "create-acl", "principal=user: alice", "resource=a")
+	b.see("main", "No ACLs")
+	b.open("/quotas")
+	b.refused("limit nobody", "set-quota", "user=User:alice", "limit=1")
+	b.act("set-quota", "limit=none") // What a tool has stored can be removed.
+}
+
 func TestSecurity(t *testing.T) {
 	b := newBrowser(t)
 	port, ca := kit.FreePort(t), kit.NewAuthority(t)

@@ -16,6 +16,7 @@ func TestDeletedTopicComesBackFromTheTrash(t *testing.T) {
 	kit.Produce(t, producer, &kgo.Record{Topic: "log", Value: []byte("kept")})
 	commit(t, kadm.NewClient(producer), "readers", "log", 0, 1)
 	b.open("/topic?name=log")
+	b.see("main", "restore it from the trash for 1h")
 	b.destroy("delete-topic", "log")
 	kit.CreateTopic(t, s.Addr, "log", 1)
 

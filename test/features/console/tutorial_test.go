@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"gregor/test/kit"
-	"gregor/test/kit/zookeeper"
 )
 
 func TestTutorial(t *testing.T) {
@@ -76,14 +75,4 @@ func TestTutorial(t *testing.T) {
 	b.act("elect")
 	b.follow("Overview")
 	b.count("#broker-3 .leader", 3)
-}
-
-func TestOnZooKeeper(t *testing.T) {
-	b := newBrowser(t)
-	z := zookeeper.StartAny(t)
-	c := kit.StartCluster(t, kit.ClusterOptions{Nodes: 1, ZooKeeper: z.Connect, Extra: withConsole()})
-	b.base = consoleURL(t, c.Node(1))
-	b.open("/")
-	b.follow("ZooKeeper keeps the metadata")
-	b.see("#zookeeper", "Active controller Broker 1", "connected for", z.Connect)
 }

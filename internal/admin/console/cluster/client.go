@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/admin/balance/connect"
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/admin/doctor"
 	"gregor/internal/protocol/lag"
 	"gregor/internal/protocol/request"
 
@@ -47,7 +48,7 @@ type Client struct {
 // login means no SASL.
 func New(addr string, dial Dialer, login sasl.Mechanism) (*Client, error) {
 	options := []kgo.Opt{
-		kgo.SeedBrokers(addr), kgo.ClientID("gregor-console"), kgo.DisableClientMetrics(),
+		kgo.SeedBrokers(addr), kgo.ClientID(doctor.ConsoleClientID), kgo.DisableClientMetrics(),
 		kgo.RequestRetries(1), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }),
 		kgo.MetadataMaxAge(30 * time.Second),
 		kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -119,7 +120,7 @@ func AskAll[R kmsg.Response](ctx context.Context, c *Client, ids []int32, build 
 // partition is chosen from the key, as by Kafka's Java producer.
 func (c *Client) Produce(ctx context.Context, r *kgo.Record) error {
 	options := []kgo.Opt{
-		kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0), kgo.RecordRetries(10), kgo.MetadataMinAge(200 * time.Millisecond),
+		kgo.AllowIdempotentProduceCancellation(), kgo.ProducerLinger(0), kgo.RecordRetries(10), kgo.MetadataMinAge(200 * time.Millisecond),
 		kgo.ProducerBatchMaxBytes(64 << 20), // The topic's max.message.bytes decides.
 	}
 	if r.Partition >= 0 {

@@ -26,25 +26,10 @@ type question struct {
 // questions returns the permissions to check for a resource: one for each ACL operation that
 // applies to its type.
 func questions(kind kmsg.ACLResourceType, name string) (all []question) {
-	ops := []kmsg.ACLOperation{kmsg.ACLOperationDescribe}
-	configs := []kmsg.ACLOperation{kmsg.ACLOperationDescribe, kmsg.ACLOperationDescribeConfigs, kmsg.ACLOperationAlterConfigs}
-	switch kind {
-	case kmsg.ACLResourceTypeTopic:
-		ops = append(configs, kmsg.ACLOperationRead, kmsg.ACLOperationWrite,
-			kmsg.ACLOperationCreate, kmsg.ACLOperationDelete, kmsg.ACLOperationAlter)
-	case kmsg.ACLResourceTypeGroup:
-		ops = append(configs, kmsg.ACLOperationRead, kmsg.ACLOperationDelete)
-	case kmsg.ACLResourceTypeCluster:
+	if kind == kmsg.ACLResourceTypeCluster {
 		name = acl.ClusterName
-		ops = append(configs, kmsg.ACLOperationCreate, kmsg.ACLOperationAlter,
-			kmsg.ACLOperationClusterAction, kmsg.ACLOperationIdempotentWrite)
-	case kmsg.ACLResourceTypeTransactionalId:
-		ops = append(ops, kmsg.ACLOperationWrite, acl.TwoPhaseCommit)
-	case kmsg.ACLResourceTypeUser:
-		ops = []kmsg.ACLOperation{kmsg.ACLOperationCreateTokens, kmsg.ACLOperationDescribeTokens}
 	}
-	slices.Sort(ops)
-	for _, op := range ops {
+	for _, op := range slices.Sorted(slices.Values(acl.Operations[kind])) {
 		all = append(all, question{kind, name, op})
 	}
 	return all

@@ -15,6 +15,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/admin/spec"
 	"gregor/internal/auth/acl"
 	"gregor/internal/metadata"
 )
@@ -143,6 +144,9 @@ func createACL(ctx context.Context, r *Request) error {
 	c.Operation = kmsg.ACLOperationAll + kmsg.ACLOperation(operation)
 	if c.ResourceType == kmsg.ACLResourceTypeCluster {
 		c.ResourceName = cmp.Or(c.ResourceName, acl.ClusterName)
+	}
+	if err := spec.CheckACL(c); err != nil {
+		return invalid("the ACL is not added, because %v", err)
 	}
 	resp, err := (&kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{c}}).RequestWith(ctx, r.Kafka)
 	if err != nil {

@@ -39,7 +39,7 @@ func previewDeletion(ctx context.Context, r *Request, page *view.Page) error {
 	}
 	noteReadOnlyCopy(ctx, r, page, t.Name)
 	ask := view.Ask("Preview", view.Hidden("name", t.Name), r.queryInput("partition", "Partition", "all"),
-		view.Choice("before", "Delete records before", r.Query.Get("before"), "offset", "time", "the end"),
+		view.Choice("before", "Delete records before", r.chosen("before"), "offset", "time", "the end"),
 		r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31"))
 	ask.Note = "Records can be deleted only from the start of a partition. You see a preview first."
 	page.Add(ask)
@@ -90,7 +90,7 @@ func planDeletion(ctx context.Context, r *Request) (d deletion, err error) {
 		return d, err
 	}
 	d.starts = r.Kafka.Offsets(ctx, r.state, d.partitions, request.Earliest)
-	d.places, d.ends, err = locate(ctx, r, d.partitions, r.Query.Get("before"))
+	d.places, d.ends, err = locate(ctx, r, d.partitions, r.chosen("before"))
 	return d, err
 }
 

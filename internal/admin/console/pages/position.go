@@ -3,6 +3,7 @@ package pages
 import (
 	"context"
 	"errors"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +19,22 @@ type position struct {
 	time   time.Time
 }
 
+// chosen returns the kind of position in a query parameter, such as "newest" or "time". An offset
+// or a time that the user has typed counts, even if the list beside it was left as it was.
+func (r *Request) chosen(parameter string) string {
+	where, at := r.Query.Get(parameter), r.queried("at")
+	if at == "" || where == "time" {
+		return where
+	}
+	// Only the list can tell an offset of 12 or 13 digits from milliseconds since 1970.
+	n, notNumber := strconv.ParseInt(at, 10, 64)
+	_, notTime := when.Parse(at, time.Now())
+	if notNumber == nil && (where == "offset" || n == 0 || notTime != nil) {
+		return "offset"
+	}
+	return "time"
+}
+
 // position reads the field "at". The where argument is "oldest", "newest", "the end", "offset" or
 // "time".
 func (r *Request) position(where string, now time.Time) (p position, err error) {
@@ -25,9 +42,6 @@ func (r *Request) position(where string, now time.Time) (p position, err error) 
 	switch where {
 	case "oldest", "newest", "the end":
 		p.isEnd = where != "oldest"
-		if at != "" {
-			err = invalid("%q does not go with %s; choose offset or time, or clear it", at, where)
-		}
 	case "offset":
 		p.offset, err = number[int64]("the offset", at)
 	case "time":

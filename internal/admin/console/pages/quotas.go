@@ -12,6 +12,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/admin/spec"
 )
 
 // defaultEntity stands for everybody who has no quota of their own, as in Kafka's tools.
@@ -66,16 +67,23 @@ func setQuota(ctx context.Context, r *Request) (err error) {
 			return invalid("the limit must be a number or none, not %q", r.field("limit"))
 		}
 	}
-	change := kmsg.AlterClientQuotasRequestEntry{Ops: []kmsg.AlterClientQuotasRequestEntryOp{op}}
+	entity := map[string]*string{}
 	for _, kind := range []string{"user", "client-id", "ip"} {
 		if name := r.field(kind); name == defaultEntity {
-			change.Entity = append(change.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind})
+			entity[kind] = nil
 		} else if name != "" {
-			change.Entity = append(change.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind, Name: &name})
+			entity[kind] = &name
 		}
 	}
-	if change.Entity == nil {
+	if len(entity) == 0 {
 		return invalid("the quota applies to nobody; name a user, a client id or an address")
+	}
+	if err := spec.CheckQuota(entity); err != nil && !op.Remove {
+		return invalid("the quota is not set, because %v", err)
+	}
+	change := kmsg.AlterClientQuotasRequestEntry{Ops: []kmsg.AlterClientQuotasRequestEntryOp{op}}
+	for kind, name := range entity {
+		change.Entity = append(change.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind, Name: name})
 	}
 	resp, err := (&kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{change}}).RequestWith(ctx, r.Kafka)
 	if err != nil {

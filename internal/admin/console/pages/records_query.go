@@ -27,7 +27,7 @@ func (r *Request) decoderFields() []view.Field {
 	}
 }
 
-func (r *Request) from() string { return cmp.Or(r.Query.Get("from"), "newest") }
+func (r *Request) from() string { return cmp.Or(r.chosen("from"), "newest") }
 
 func (r *Request) searchForm() view.Section {
 	return view.Ask("Show", slices.Concat([]view.Field{

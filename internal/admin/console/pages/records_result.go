@@ -62,8 +62,9 @@ func (l *recordList) summary(result search.Result) string {
 		text = "Newest first."
 	}
 	isLeftOut := func(p *cluster.Partition) bool { return !result.Covers(p.Partition) }
+	hasGuessed := result.Guesses != search.Guesses{}
 	switch {
-	case result.LacksSchema || len(result.Skipped) > 0 || slices.ContainsFunc(l.partitions, isLeftOut):
+	case result.LacksSchema || hasGuessed || len(result.Skipped) > 0 || slices.ContainsFunc(l.partitions, isLeftOut):
 		text += " The search is incomplete."
 	case result.Next == nil && (l.hasFilter() || !l.follows()):
 		text += " The search has reached the end."

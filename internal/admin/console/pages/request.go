@@ -38,6 +38,10 @@ type Node struct {
 	// ZooKeeperContact returns how long the broker has been connected to ZooKeeper. A negative
 	// result is the time since the connection was lost. The field is nil without ZooKeeper.
 	ZooKeeperContact func() time.Duration
+	// Mechanisms returns the SASL mechanisms with which clients can log in to the broker.
+	Mechanisms func() []string
+	// TrashRetentionMs returns how long the cluster keeps a topic that is deleted now.
+	TrashRetentionMs func() int64
 }
 
 // Request is a user's request for a page or an action. A live stream reuses the same Request for
@@ -187,6 +191,13 @@ func Explain(err error) (int, string) {
 		return http.StatusForbidden, "The brokers no longer accept your password. Log out, and log in again."
 	}
 	return http.StatusBadRequest, err.Error()
+}
+
+// IsRefusal reports whether err says that an action was not carried out. After any other error,
+// such as a timeout, the cluster may have made the change.
+func IsRefusal(err error) bool {
+	status, _ := Explain(err)
+	return status < http.StatusInternalServerError && !kerr.IsRetriable(err)
 }
 
 // isRefusedRun reports whether err means that the cluster's state does not allow a balancing or

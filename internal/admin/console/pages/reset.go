@@ -28,7 +28,7 @@ func previewReset(ctx context.Context, r *Request, page *view.Page) error {
 	}
 	page.Add(view.Ask("Preview", view.Hidden("name", g.Name),
 		view.Input("topic", "Topic", name, ""), r.queryInput("partition", "Partition", "all"),
-		view.Choice("to", "To", r.Query.Get("to"), "oldest", "newest", "offset", "time"),
+		view.Choice("to", "To", r.chosen("to"), "oldest", "newest", "offset", "time"),
 		r.queryInput("at", "Offset or time", "42, 15m, 2026-01-31")))
 	if !r.Query.Has("to") {
 		return nil
@@ -41,7 +41,7 @@ func previewReset(ctx context.Context, r *Request, page *view.Page) error {
 	if err != nil {
 		return err
 	}
-	places, ends, err := locate(ctx, r, partitions, r.Query.Get("to"))
+	places, ends, err := locate(ctx, r, partitions, r.chosen("to"))
 	if err != nil {
 		return err
 	}

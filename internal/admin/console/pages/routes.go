@@ -74,6 +74,7 @@ func Routes() []Route {
 		}},
 		{Path: "/partitions", menu: "Cluster", tab: "Partitions", show: partitions},
 		settingsRoute("Cluster", brokerSettings),
+		settingsRoute("Cluster", clusterSettings),
 		{Path: "/balance", menu: "Cluster", tab: "Balance", show: balance, plans: true, actions: []action{
 			{"balance", startBalancing, "The balancing has begun."},
 			{"clean-up", cancelRun, "No throttle of gregor is left."},

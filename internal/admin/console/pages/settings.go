@@ -4,11 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
+	"maps"
 	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
@@ -18,25 +15,48 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// settings says whose settings a page shows: those of a topic, a group or a broker.
+// settings says whose settings a page shows: those of a topic, a group, a broker or all brokers.
 type settings string
 
 const (
-	topicSettings  settings = "topic"
-	groupSettings  settings = "group"
-	brokerSettings settings = "broker"
+	topicSettings   settings = "topic"
+	groupSettings   settings = "group"
+	brokerSettings  settings = "broker"
+	clusterSettings settings = "cluster"
 )
 
 type setting = kmsg.DescribeConfigsResponseResourceConfig
 
 func settingsRoute(menu string, s settings) Route {
-	return Route{Path: s.path(), menu: menu, show: s.show, actions: []action{
+	route := Route{Path: s.path(), menu: menu, show: s.show, actions: []action{
 		{"set", s.alter, "The setting is changed."},
 		{"unset", s.alter, "The setting is inherited again."},
 	}}
+	if s == clusterSettings {
+		route.tab = "Settings"
+	}
+	return route
 }
 
 func (s settings) path() string { return "/" + string(s) + "/settings" }
+
+func (s settings) scope() config.Scope {
+	switch s {
+	case topicSettings:
+		return config.ScopeTopic
+	case groupSettings:
+		return config.ScopeGroup
+	}
+	return config.ScopeBroker
+}
+
+// owner returns the name that a user types to confirm a change.
+func (s settings) owner(r *Request) string {
+	if s == clusterSettings {
+		return "all brokers"
+	}
+	return r.name()
+}
 
 // resource returns the resource type for config requests, and the broker to send them to.
 func (s settings) resource(r *Request, name string) (kmsg.ConfigResourceType, kmsg.Requestor, error) {
@@ -45,6 +65,12 @@ func (s settings) resource(r *Request, name string) (kmsg.ConfigResourceType, km
 		return kmsg.ConfigResourceTypeTopic, r.Kafka, nil
 	case groupSettings:
 		return kmsg.ConfigResourceTypeGroupConfig, r.Kafka, nil
+	case clusterSettings:
+		// With a name, the request would be for one broker.
+		if name != "" {
+			return 0, nil, missing("page for all brokers with the name", name)
+		}
+		return kmsg.ConfigResourceTypeBroker, r.Kafka, nil
 	}
 	id, err := number[int32]("the broker", name)
 	return kmsg.ConfigResourceTypeBroker, r.Kafka.At(id), err
@@ -61,9 +87,33 @@ func (s settings) describe(ctx context.Context, r *Request, name string) ([]sett
 	req.IncludeSynonyms = true
 	req.IncludeDocumentation = true
 	configs, err := request.DescribeConfigs(ctx, at, req, cluster.Refusal)
+	if err != nil {
+		return nil, err
+	}
+	configs = append(configs, s.unset(configs)...)
 	rank := map[kmsg.ConfigSource]int{kmsg.ConfigSourceStaticBrokerConfig: 1, kmsg.ConfigSourceDefaultConfig: 2}
 	slices.SortFunc(configs, func(a, b setting) int { return cmp.Or(rank[a.Source]-rank[b.Source], cmp.Compare(a.Name, b.Name)) })
-	return configs, err
+	return configs, nil
+}
+
+// unset returns the settings that a broker leaves out of its description while nobody has set them.
+// These are the settings that Apache Kafka does not have, and all those for all brokers.
+func (s settings) unset(described []setting) (all []setting) {
+	for _, k := range config.Keys(s.scope()) {
+		isOffered := !k.Internal && !k.Removed && (s != clusterSettings || k.Update == config.ClusterWide)
+		if !isOffered || slices.ContainsFunc(described, func(c setting) bool { return c.Name == k.Name }) {
+			continue
+		}
+		c := setting{
+			Name: k.Name, Source: kmsg.ConfigSourceDefaultConfig, Documentation: new(k.Documentation()),
+			ReadOnly: s == brokerSettings && k.Update == config.ReadOnly, IsSensitive: k.Sensitive(),
+		}
+		if s != clusterSettings && len(k.Inherits) == 0 { // Otherwise a broker's file may have a value.
+			c.Value = k.Default
+		}
+		all = append(all, c)
+	}
+	return all
 }
 
 func (s settings) show(ctx context.Context, r *Request, p *view.Page) (err error) {
@@ -72,8 +122,11 @@ func (s settings) show(ctx context.Context, r *Request, p *view.Page) (err error
 		_, err = topicPage(ctx, r, p)
 	case groupSettings:
 		_, err = groupPage(ctx, r, p)
-	default:
+	case brokerSettings:
 		p.Title = "Broker " + r.name()
+	case clusterSettings:
+		p.Title = "Settings for all brokers"
+		p.Add(view.Section{Note: "A value here overrides the brokers' files. A value that was set for one broker overrides both."})
 	}
 	if err != nil {
 		return err
@@ -87,7 +140,7 @@ func (s settings) show(ctx context.Context, r *Request, p *view.Page) (err error
 		if i < 0 {
 			return missing("setting", key)
 		}
-		s.showOne(r, p, all[i])
+		s.showOne(ctx, r, p, all[i])
 		return nil
 	}
 	table := view.Paged(r.Query, "settings", "Setting, Value, Source, Meaning", all,
@@ -101,15 +154,21 @@ func (s settings) show(ctx context.Context, r *Request, p *view.Page) (err error
 	return nil
 }
 
-func (s settings) showOne(r *Request, p *view.Page, c setting) {
-	table := view.Paged(r.Query, "sources", "Source (the first counts), Setting, Value", c.ConfigSynonyms,
-		func(from kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) view.Row {
-			return view.Row{source(from.Source), view.Text(from.Name), settingValue(from.Name, from.Value, c.IsSensitive)}
-		})
-	if len(table.Rows) == 0 {
-		table.Rows = []view.Row{{source(c.Source), view.Text(c.Name), settingValue(c.Name, c.Value, c.IsSensitive)}}
+func (s settings) showOne(ctx context.Context, r *Request, p *view.Page, c setting) {
+	about := view.Section{Title: c.Name, Note: text(c.Documentation)}
+	k := config.Lookup(s.scope(), c.Name)
+	if k != nil {
+		about.Note += " " + formOf(k)
 	}
-	p.Add(view.Section{Title: c.Name, Note: text(c.Documentation) + s.typeNote(c.Name), Table: table})
+	if s == clusterSettings {
+		about.Table, about.Problem = valuesOfBrokers(ctx, r, c.Name)
+	} else {
+		about.Table = sourcesOf(r, c)
+	}
+	if s == brokerSettings && k != nil && k.Update == config.ClusterWide {
+		about.Links = []view.Link{{Text: "Set it for all brokers", URL: view.URL(clusterSettings.path(), "key", c.Name)}}
+	}
+	p.Add(about)
 	if c.ReadOnly {
 		p.Add(view.Section{Note: "To change this setting, edit the broker's file and restart it."})
 		return
@@ -122,34 +181,51 @@ func (s settings) showOne(r *Request, p *view.Page, c setting) {
 	if config.IsCleanupKey(c.Name) {
 		forms[0].Form.ConfirmFor = "a value that removes records sooner"
 	}
-	if source(c.Source).Text == "this "+string(s) {
+	if slices.Contains(config.BrokerCleanupKeys(), c.Name) {
+		forms[0].Note = "This can remove records at once, from every topic that has no value of its own."
+	}
+	if from := source(c.Source).Text; from == "this "+string(s) || s == clusterSettings && from == s.owner(r) {
 		forms = append(forms, view.Act("unset", "Remove this value", "The value of the next source will count."))
 	}
 	for _, form := range forms {
 		if s.risky(c.Name) || config.IsCleanupKey(c.Name) {
-			form = form.Confirmed(r.name())
+			form = form.Confirmed(s.owner(r))
 		}
 		p.Add(form)
 	}
 }
 
-// typeNote returns a sentence with the type and the valid values of a setting, or "" if the setting
-// is unknown.
-func (s settings) typeNote(key string) string {
-	scope := map[settings]config.Scope{
-		topicSettings: config.ScopeTopic, groupSettings: config.ScopeGroup, brokerSettings: config.ScopeBroker,
-	}[s]
-	k := config.Lookup(scope, key)
-	if k == nil {
-		return ""
+// sourcesOf lists the values of a setting in order of precedence.
+func sourcesOf(r *Request, c setting) *view.Table {
+	table := view.Paged(r.Query, "sources", "Source (the first counts), Setting, Value", c.ConfigSynonyms,
+		func(from kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) view.Row {
+			return view.Row{source(from.Source), view.Text(from.Name), settingValue(from.Name, from.Value, c.IsSensitive)}
+		})
+	if len(table.Rows) == 0 {
+		table.Rows = []view.Row{{source(c.Source), view.Text(c.Name), settingValue(c.Name, c.Value, c.IsSensitive)}}
 	}
-	return " Type: " + k.TypeInWords() + "."
+	return table
+}
+
+// valuesOfBrokers lists the value that each running broker uses for a setting.
+func valuesOfBrokers(ctx context.Context, r *Request, key string) (_ *view.Table, problem string) {
+	answers, err := cluster.AskAll[*kmsg.DescribeConfigsResponse](ctx, r.Kafka, r.state.Up(),
+		func(id int32) kmsg.Request { return request.NewDescribeBrokerConfigs(id, key) })
+	table := view.Paged(r.Query, "brokers", "Broker, Value, Source", slices.Sorted(maps.Keys(answers)), func(id int32) view.Row {
+		var c setting
+		if described := answers[id].Resources; len(described) > 0 && len(described[0].Configs) > 0 {
+			c = described[0].Configs[0]
+		}
+		link := view.Text(fmt.Sprint("Broker ", id)).To(brokerSettings.path(), "name", fmt.Sprint(id), "key", key)
+		return view.Row{link, settingValue(key, c.Value, c.IsSensitive), source(c.Source)}
+	})
+	return table, incomplete("brokers", err)
 }
 
 // risky reports whether every change of a setting needs confirmation, because it can lock out
 // clients or disable a safeguard.
 func (s settings) risky(key string) bool {
-	return s == brokerSettings || key == "unclean.leader.election.enable" ||
+	return s.scope() == config.ScopeBroker || key == "unclean.leader.election.enable" ||
 		key == config.DeletionProtectionKey || key == config.RecoveryTimeoutKey
 }
 
@@ -166,7 +242,7 @@ func topicValues(ctx context.Context, r *Request) (map[string]string, error) {
 // confirmChange returns an error if a change needs a confirmation, and the request has none. value
 // is nil for a removal.
 func (s settings) confirmChange(ctx context.Context, r *Request, key string, value *string) error {
-	unconfirmed := r.confirmed(r.name())
+	unconfirmed := r.confirmed(s.owner(r))
 	switch {
 	case unconfirmed == nil || s.risky(key):
 		return unconfirmed
@@ -191,60 +267,19 @@ func (s settings) confirmChange(ctx context.Context, r *Request, key string, val
 func (s settings) alter(ctx context.Context, r *Request) error {
 	change := request.DeleteConfig(r.Query.Get("key"))
 	if r.field("action") == "set" {
-		change = request.SetConfig(change.Name, r.field("value"))
+		value, err := typedValue(s.scope(), change.Name, r.field("value"))
+		if err != nil {
+			return err
+		}
+		change = request.SetConfig(change.Name, value)
 	}
 	kind, at, err := s.resource(r, r.name())
-	if err == nil {
-		err = s.confirmChange(ctx, r, change.Name, change.Value)
-	}
 	if err != nil {
 		return err
 	}
+	// Do not ask the user to confirm a change that the cluster will refuse.
+	unconfirmed := s.confirmChange(ctx, r, change.Name, change.Value)
 	req := request.NewAlterConfigs(kind, request.ConfigEdits{r.name(): {change}})
-	return request.AlterConfigs(ctx, at, req, cluster.Refusal)
-}
-
-func source(s kmsg.ConfigSource) view.Cell {
-	switch s {
-	case kmsg.ConfigSourceDynamicTopicConfig:
-		return view.Text("this topic").As(view.Good)
-	case kmsg.ConfigSourceGroupConfig:
-		return view.Text("this group").As(view.Good)
-	case kmsg.ConfigSourceDynamicBrokerConfig:
-		return view.Text("this broker").As(view.Good)
-	case kmsg.ConfigSourceDynamicDefaultBrokerConfig:
-		return view.Text("all brokers").As(view.Good)
-	case kmsg.ConfigSourceStaticBrokerConfig:
-		return view.Text("the broker's file").As(view.Good)
-	}
-	return view.Text("default").As(view.Muted)
-}
-
-// settingValue returns the cell for a setting's value. It hides secrets, and adds a readable form
-// of large durations and sizes.
-func settingValue(key string, value *string, secret bool) view.Cell {
-	const dayMs = 24 * 60 * 60 * 1000
-	shown := text(value)
-	switch n, _ := strconv.ParseInt(shown, 10, 64); {
-	case secret:
-		return view.Text("secret").As(view.Muted)
-	case value == nil:
-		return view.Text("not set").As(view.Muted)
-	case n == math.MaxInt64:
-		shown += " (no limit)"
-	case strings.HasSuffix(key, ".ms") && n > dayMs:
-		shown += fmt.Sprintf(" (%.4g days)", float64(n)/dayMs)
-	case strings.HasSuffix(key, ".ms") && n >= 1000:
-		shown += fmt.Sprintf(" (%s)", time.Duration(n)*time.Millisecond)
-	case strings.HasSuffix(key, ".bytes") && n >= 1024:
-		shown += " (" + view.Size(n) + ")"
-	}
-	return view.Text(shown).As(view.Code)
-}
-
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
+	req.ValidateOnly = unconfirmed != nil
+	return cmp.Or(request.AlterConfigs(ctx, at, req, cluster.Refusal), unconfirmed)
 }

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/metadata"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -92,7 +93,7 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 		facts = append(facts, view.NewFact("Copy lag in offsets", view.Count(total)))
 	}
 	p.Add(view.Section{Live: "summary", Facts: facts}, view.Section{Live: "partitions", Table: table})
-	deletion := "All its records are lost, unless the brokers keep it in the trash."
+	deletion := deletionNote(r, t.Name)
 	if isCopy {
 		deletion += " A mirror that follows then copies what the source still has."
 	} else {
@@ -101,6 +102,19 @@ func topic(ctx context.Context, r *Request, p *view.Page) error {
 	}
 	p.Add(view.Act("delete-topic", "Delete topic", deletion).Confirmed(t.Name))
 	return nil
+}
+
+// deletionNote says whether a topic can be restored after its deletion.
+func deletionNote(r *Request, topic string) string {
+	retentionMs := r.Node.TrashRetentionMs()
+	switch {
+	case metadata.SkipsTrash(topic):
+		return "The deletion is final, because the trash keeps no internal topics. All its records are lost."
+	case retentionMs == 0:
+		return "The deletion is final, and all its records are lost. To keep deleted topics in the trash, set " +
+			metadata.TrashRetentionKey + " for all brokers."
+	}
+	return "You can restore it from the trash for " + durationText(retentionMs) + ", unless a disk needs the space sooner."
 }
 
 // topicFacts returns the summary of a topic, such as its size and its consumer groups. It ignores

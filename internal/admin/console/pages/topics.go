@@ -125,7 +125,7 @@ func topics(ctx context.Context, r *Request, p *view.Page) error {
 			view.Input("name", "Name", "", ""),
 			view.Input("partitions", "Partitions", "", "the broker's default"),
 			view.Input("replicas", "Replication factor", "", "the broker's default"),
-			view.Area("settings", "Settings, one on each line", "retention.ms=86400000")))
+			view.Area("settings", "Settings, one on each line", "retention.ms=30d")))
 	return nil
 }
 
@@ -146,17 +146,4 @@ func createTopic(ctx context.Context, r *Request) error {
 	r.next = view.URL("/topic", "name", t.Topic)
 	_, err = request.CreateTopic(ctx, r.Kafka, request.NewCreateTopic(t, changeTimeoutMs*time.Millisecond), cluster.Refusal)
 	return err
-}
-
-// typedSettings parses the form field "settings", which has one NAME=VALUE per line.
-func typedSettings(r *Request) (map[string]string, error) {
-	settings := map[string]string{}
-	for _, line := range lines(r.field("settings")) {
-		key, value, ok := strings.Cut(line, "=")
-		if !ok {
-			return nil, invalid("the setting %q has no value; write NAME=VALUE", line)
-		}
-		settings[strings.TrimSpace(key)] = strings.TrimSpace(value)
-	}
-	return settings, nil
 }

@@ -12,6 +12,7 @@ import (
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/view"
 	"gregor/internal/auth/sasl"
+	"gregor/internal/base/lists"
 )
 
 const scramIterations = 8192
@@ -69,9 +70,21 @@ func users(ctx context.Context, r *Request, p *view.Page) error {
 	p.Add(view.Section{
 		Note:  "Users with a SCRAM password. Kafka has no list of those who log in in other ways.",
 		Table: userTable(r, all),
-	}, view.Act("create-user", "Create user", "", view.Input("name", "Name", "", ""), view.Password(),
-		view.Choice("mechanism", "Mechanism", "", scramName(scram512), scramName(scram256))))
+	})
+	if offered := r.scramMechanisms(); len(offered) > 0 {
+		p.Add(view.Act("create-user", "Create user", "", view.Input("name", "Name", "", ""), view.Password(),
+			view.Choice("mechanism", "Mechanism", "", offered...)))
+	} else {
+		p.Add(view.Section{Title: "Create user", Note: "No listener for clients has SCRAM, so a new user could not log in. " +
+			"Give a listener the protocol SASL_SSL, and add SCRAM-SHA-512 to sasl.enabled.mechanisms."})
+	}
 	return nil
+}
+
+// scramMechanisms returns the SCRAM mechanisms that clients can use, the stronger first.
+func (r *Request) scramMechanisms() []string {
+	enabled := r.Node.Mechanisms()
+	return lists.Filter([]string{sasl.ScramSHA512, sasl.ScramSHA256}, func(m string) bool { return slices.Contains(enabled, m) })
 }
 
 func user(ctx context.Context, r *Request, p *view.Page) error {
@@ -82,7 +95,7 @@ func user(ctx context.Context, r *Request, p *view.Page) error {
 	p.Title = u.User
 	p.Add(view.Section{Table: userTable(r, []scramUser{u})},
 		view.Act("set-password", "Set password", "Clients with the old password can no longer connect.", view.Password()).Confirmed(u.User),
-		view.Act("delete-user", "Delete user", "The user's ACLs, quotas and open connections stay.").Confirmed(u.User))
+		view.Act("delete-user", "Delete user", "The user is logged out of the console. The user's ACLs and quotas stay.").Confirmed(u.User))
 	return nil
 }
 
@@ -97,6 +110,9 @@ func createUser(ctx context.Context, r *Request) error {
 	}
 	if r.field("mechanism") == scramName(scram256) {
 		mechanism = scram256
+	}
+	if !slices.Contains(r.scramMechanisms(), scramName(mechanism)) {
+		return invalid("no listener for clients has %s, so the user could not log in; choose another mechanism", scramName(mechanism))
 	}
 	return storePassword(ctx, r, name, mechanism, scramIterations)
 }

@@ -2,16 +2,22 @@ package view
 
 import (
 	"cmp"
+	"crypto/rand"
 	"strconv"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 )
 
+// FormID names a hidden field of each form that runs an action. Its value is new in each rendering,
+// so that the server can tell a repeated request from a second change.
+const FormID = "form-id"
+
 func (f *Form) node() g.Node {
 	acts, confirms := f.Action != "", f.Confirm != ""
-	// The action "#" clears the URL fragment, so that the response is shown from the top.
-	return h.Form(g.If(acts, h.Method("post")), g.If(acts, h.Action("#")),
+	// The action "#" empties the URL's fragment, so that the response is shown from the top. A GET
+	// form must drop the fragment, or else a browser with the same query would only scroll.
+	return h.Form(g.If(acts, h.Method("post")), g.If(acts, h.Action("#")), g.If(!acts, h.Action("?")),
 		h.ID(cmp.Or(f.ID, f.Action, "ask")), g.Attr("autocapitalize", "off"), g.Attr("spellcheck", "false"),
 		g.Map(f.Fields, Field.node),
 		g.If(confirms, h.Label(
@@ -23,6 +29,7 @@ func (f *Form) node() g.Node {
 		// The "Only check" button also submits a value named "action". The first value wins, so
 		// this hidden field must come after the button.
 		g.If(acts, Hidden("action", f.Action).node()),
+		g.If(acts, Hidden(FormID, rand.Text()).node()),
 	)
 }
 

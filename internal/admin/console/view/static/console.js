@@ -101,6 +101,13 @@ function rememberSearch() {
   }
 }
 
+// A typed offset or time counts over the list beside it. So a choice that takes neither clears it.
+function clearUnusedPosition({target}) {
+  const isPosition = target.querySelector("option[value=offset]");
+  if (isPosition && !["offset", "time"].includes(target.value)) target.form.elements.at.value = "";
+}
+
+addEventListener("change", clearUnusedPosition);
 if (updateURL) rememberSearch();
 addEventListener("resize", drawWires);
 drawWires();
