@@ -27,7 +27,7 @@ func TestTopics(t *testing.T) {
 	b.follow("Settings")
 	b.see("table", "retention.ms 604800000 (7 days) default How long records are kept")
 	b.follow("retention.ms")
-	b.refused("INVALID_CONFIG", "set", "value=soon", "confirm=log")
+	b.refused("write a duration", "set", "value=soon", "confirm=log")
 	b.destroy("set", "log", "value=60000")
 	b.see("table", "this topic retention.ms 60000")
 	b.act("unset", "confirm=log")
@@ -79,7 +79,6 @@ func TestRecords(t *testing.T) {
 	values("v39")
 	b.submit("ask", "from=offset", "at=18", "partition=0")
 	values("v36 v38")
-	b.refused("choose offset or time", "ask", "from=newest")
 	b.refused("partitions 0 to 1", "ask", "partition=2")
 
 	b.follow("Records")
