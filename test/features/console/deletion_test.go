@@ -32,6 +32,9 @@ func TestRecordsAreDeletedExactlyAsPreviewed(t *testing.T) {
 	b.see("main", "up to 3 records in 1 partition", "slow Empty 2")
 	b.count("[aria-label=groups] tbody tr", 1)
 	b.review("delete-records")
+	b.refused("to confirm", "delete-records", "confirm=wrong")
+	b.submit("ask") // The same preview again must load a page.
+	b.count("[role=alert]", 0)
 	b.destroy("delete-records", "log")
 	b.see(firstOffsets, "3 0")
 	kit.AwaitMatch(t, func() string {
@@ -41,9 +44,6 @@ func TestRecordsAreDeletedExactlyAsPreviewed(t *testing.T) {
 
 	b.open("/topic/delete-records?name=log&before=time&at=510m")
 	b.see("main", "up to 1 record in 2 partitions")
-	b.refused("to confirm", "delete-records", "confirm=wrong")
-	b.submit("ask")
-	b.count("[role=alert]", 0)
 	b.submit("ask", "before=the end", "at=")
 	kit.Produce(t, producer, &kgo.Record{Topic: "log"})
 	b.act("delete-records", "confirm=log")
