@@ -96,6 +96,9 @@ func (l *recordList) warn(section *view.Section, result search.Result) {
 		section.Problem += " Some keys or values are taken for numbers or UUIDs, but may have a schema, and this console has no " +
 			"schema registry. If they have a schema, a search may miss them. Otherwise choose their decoder."
 	}
+	if result.Guesses.NumberType {
+		section.Problem += " Whether some records match depends on a type that is only guessed. Choose it under Key as or Value as."
+	}
 	section.Problem = strings.TrimSpace(section.Problem)
 }
 

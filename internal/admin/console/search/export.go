@@ -23,8 +23,8 @@ const (
 // ErrTooManyExports reports that the budget has no room for another export.
 var ErrTooManyExports = errors.New("this console is busy with other exports; try again when one has finished, or use gregor consume")
 
-// ErrMayMatch reports that only a guess of the decoder would leave a record out of an export.
-var ErrMayMatch = errors.New("the export might miss the record")
+// ErrMayMatch reports that only a guess of the decoder decides whether an export has a record.
+var ErrMayMatch = errors.New("only a guess decides whether the export has the record")
 
 // Format is a file format for exports.
 type Format struct {
@@ -107,11 +107,12 @@ func (e *export) visit(d *Decoded) error {
 	if err != nil {
 		return err
 	}
-	if ok {
-		e.pending = e.format.appendLine(e.pending, e.decoder, d)
-	} else if doubt := e.matcher.guesses(d).doubt(); doubt != "" {
+	if doubt := e.matcher.guesses(d, ok).doubt(ok); doubt != "" {
 		// A file has no room for the warning that a search shows.
 		return fmt.Errorf("%w at offset %d of partition %d, because %s", ErrMayMatch, d.Offset, d.Partition, doubt)
+	}
+	if ok {
+		e.pending = e.format.appendLine(e.pending, e.decoder, d)
 	}
 	if len(e.pending) < chunkBytes && time.Since(e.flushedAt) < flushInterval {
 		return nil

@@ -58,24 +58,32 @@ func (m matcher) missingSchema(d *Decoded) error {
 type Guesses struct {
 	UncertainType bool // of Protobuf
 	MayHaveSchema bool // See codec.Part.
+	NumberType    bool // Another type for a number or UUID would change whether the record matches.
 }
 
-// doubt says why a record that seems not to match may match after all, and what the user can do. It
-// is empty if nothing was guessed.
-func (g Guesses) doubt() string {
+// doubt says why the result of a query for a record may be wrong, and what the user can do. It is
+// empty if no guess has decided.
+func (g Guesses) doubt(isMatch bool) string {
 	switch {
-	case g.MayHaveSchema:
+	case g.MayHaveSchema && !isMatch:
 		return "its key or value looks like a number or UUID, but may have a schema; " +
 			"choose the decoder, or give the console a schema registry"
-	case g.UncertainType:
-		return "its Protobuf type is uncertain; export without a search, or use gregor consume, which warns and goes on"
+	case g.UncertainType && !isMatch:
+		return "its Protobuf type is uncertain; export without a search"
+	case g.NumberType:
+		return "the type of its key or value is only guessed; choose the decoder"
 	}
 	return ""
 }
 
-// guesses returns the guesses in the parts of a record that the query looks into.
-func (m matcher) guesses(d *Decoded) Guesses {
+// guesses returns the guesses in the parts of a record that the query looks into. isMatch is
+// the result of matches.
+func (m matcher) guesses(d *Decoded, isMatch bool) Guesses {
+	withKey := func(other codec.Part) (bool, error) { return m.matches(&Decoded{d.Record, other, d.ValuePart}) }
+	withValue := func(other codec.Part) (bool, error) { return m.matches(&Decoded{d.Record, d.KeyPart, other}) }
 	return Guesses{
+		NumberType: d.KeyPart.IsGuessed && m.readsKey() && filter.ChangesResult(&d.KeyPart, withKey, isMatch) ||
+			d.ValuePart.IsGuessed && m.reads("value") && filter.ChangesResult(&d.ValuePart, withValue, isMatch),
 		UncertainType: d.KeyPart.IsUncertain && m.readsKey() || d.ValuePart.IsUncertain && m.reads("value"),
 		MayHaveSchema: d.KeyPart.MayHaveSchema && m.readsKey() || d.ValuePart.MayHaveSchema && m.reads("value"),
 	}

@@ -37,7 +37,6 @@ func (s *Search) readPass(ctx context.Context) (err error) {
 	}
 	rest, err := r.read(ctx, s.page.unread, s.query.Backward, func(d *Decoded) error {
 		s.noteNotDecoded(m, d, r.decoder.GaveUp())
-		s.noteGuesses(m.guesses(d))
 		return s.visit(m, d)
 	})
 	s.mu.Lock()
@@ -73,8 +72,13 @@ func (s *Search) matchOf(d *Decoded) Match {
 }
 
 func (s *Search) visit(m matcher, d *Decoded) error {
-	if ok, err := m.matches(d); !ok || err != nil {
+	isMatch, err := m.matches(d)
+	if err != nil {
 		return err
+	}
+	s.noteGuesses(m.guesses(d, isMatch))
+	if !isMatch {
+		return nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,6 +113,7 @@ func (s *Search) noteGuesses(seen Guesses) {
 	all := &s.problems.Guesses
 	all.UncertainType = all.UncertainType || seen.UncertainType
 	all.MayHaveSchema = all.MayHaveSchema || seen.MayHaveSchema
+	all.NumberType = all.NumberType || seen.NumberType
 }
 
 func (s *Search) noteNotDecoded(m matcher, d *Decoded, isRegistryDown bool) {

@@ -11,15 +11,17 @@ func (f *Filter) DecidedByGuess(r *scan.Record, key, value *codec.Part, isMatch 
 	withKey := func(other codec.Part) (bool, error) { return f.Match(r, other, *value) }
 	withValue := func(other codec.Part) (bool, error) { return f.Match(r, *key, other) }
 	switch {
-	case key.IsGuessed && f.Reads("key") && changesResult(key, withKey, isMatch):
+	case key.IsGuessed && f.Reads("key") && ChangesResult(key, withKey, isMatch):
 		return "key"
-	case value.IsGuessed && f.Reads("value") && changesResult(value, withValue, isMatch):
+	case value.IsGuessed && f.Reads("value") && ChangesResult(value, withValue, isMatch):
 		return "value"
 	}
 	return ""
 }
 
-func changesResult(guessed *codec.Part, matchWith func(codec.Part) (bool, error), isMatch bool) bool {
+// ChangesResult reports whether matchWith returns something other than isMatch for another type of
+// a guessed key or value.
+func ChangesResult(guessed *codec.Part, matchWith func(codec.Part) (bool, error), isMatch bool) bool {
 	if number, isPlausible := guessed.AsOtherNumber(); isPlausible {
 		if result, err := matchWith(number); result != isMatch || err != nil {
 			return true
