@@ -158,7 +158,7 @@ func (c *Groups) Image() *metadata.Image { return c.now.Load().image }
 func (c *Groups) Share(group string) *share.Settings { return c.now.Load().of(group).share }
 
 func (view *groupView) of(group string) ofGroup {
-	if own, found := view.own.Get([]byte(group)); found {
+	if own, found := view.own.Get([]byte(ident.Text(group))); found {
 		return own.(ofGroup)
 	}
 	return view.defaults

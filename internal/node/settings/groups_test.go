@@ -147,3 +147,11 @@ func TestGroupsForgetWhatAFirstDeltaDoesNotHave(t *testing.T) {
 		t.Error("the group still has its setting")
 	}
 }
+
+func TestAGroupIDThatIsNotUTF8HasItsSettings(t *testing.T) {
+	f := newGroupsFixture(t)
+	f.publish(groupSetting("z\xe4hler", "share.delivery.count.limit", new("3")))
+	if got := f.Share("z\xe4hler").MaxDeliveries; got != 3 {
+		t.Errorf("got the delivery count limit %d, want 3", got)
+	}
+}
