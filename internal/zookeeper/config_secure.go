@@ -149,7 +149,7 @@ func (r *reader) requiredSchemes(s *Secure) {
 	}
 	if !enforced {
 		if schemes != "" && r.props["enforce.auth.enabled"] == "" {
-			r.warn("enforce.auth.schemes has no effect, and clients without a login are served; set enforce.auth.enabled=true")
+			r.fail("enforce.auth.schemes", "this alone would serve clients without a login; set enforce.auth.enabled to true, or to false")
 		}
 		return
 	}

@@ -125,6 +125,7 @@ func TestBadConfigIsRefused(t *testing.T) {
 		{"dataDir=/a\nclientPort=1\njute.maxbuffer=-1", "jute.maxbuffer=-1"},
 		{"dataDir=/a\nclientPort=1\nauthProvider.1=com.example.Provider", "authProvider.1=com.example.Provider: only"},
 		{"dataDir=/a\nclientPort=1\nenforce.auth.enabled=true", "enforce.auth.schemes must say"},
+		{"dataDir=/a\nclientPort=1\nenforce.auth.schemes=sasl", "set enforce.auth.enabled"},
 		{"dataDir=/a\nclientPort=1\nssl.clientHostnameVerification=true", "not compared with their certificates"},
 		{"dataDir=/a\nclientPort=1\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2",
 			"server.1, server.2, server.3: this configures an ensemble, but this server runs standalone; use Apache ZooKeeper"},

@@ -1,6 +1,7 @@
 package zookeeper
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -162,6 +163,10 @@ func (r *reader) checkUnusedKeys() {
 	}
 }
 
+// ErrEnsemble refuses the settings of an ensemble.
+var ErrEnsemble = errors.New("this configures an ensemble, but this server runs standalone; use Apache ZooKeeper or keep its own image, " +
+	"run one server without this list and name only that server in zookeeper.connect, or use controllers instead of ZooKeeper")
+
 // servers records an error if zoo.cfg describes an ensemble, because this server only runs
 // standalone. As in ZooKeeper, a single server.N line still means standalone.
 func (r *reader) servers() {
@@ -179,8 +184,6 @@ func (r *reader) servers() {
 		return
 	}
 	if r.err == nil {
-		r.err = fmt.Errorf(
-			"%s: this configures an ensemble, but this server runs standalone; use Apache ZooKeeper instead: brokers connect to it with the same zookeeper.connect",
-			strings.Join(list, ", "))
+		r.err = fmt.Errorf("%s: %w", strings.Join(list, ", "), ErrEnsemble)
 	}
 }

@@ -17,8 +17,7 @@ import (
 // ZooKeeper is the configuration of a ZooKeeper server.
 type ZooKeeper struct {
 	*Settings
-	Config   *zookeeper.Config
-	Ensemble *Ensemble // nil unless the container is one of several servers
+	Config *zookeeper.Config
 }
 
 // ZooKeeper derives the settings of a ZooKeeper server.
@@ -27,7 +26,7 @@ func (c *Container) ZooKeeper(ctx context.Context) (*ZooKeeper, error) {
 		return nil, err
 	}
 	z := &ZooKeeper{Settings: c.newSettings()}
-	for _, step := range []func() error{z.readProperties, z.readEnsemble, z.placeData, z.parse, z.addUsers} {
+	for _, step := range []func() error{z.readProperties, z.readServers, z.placeData, z.parse, z.addUsers} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -102,9 +101,6 @@ func (z *ZooKeeper) parse() (err error) {
 	if z.Properties["secureClientPort"] == "" || z.variables["secureClientPort"] == "ZOO_TLS_CLIENT_ENABLE" {
 		z.setDefault("clientPort", "2181", "")
 	}
-	if z.Ensemble != nil {
-		z.setDefault("maxClientCnxns", "0", "") // All clients of another member have one address.
-	}
 	z.Config, err = zookeeper.ParseProperties(z.Properties, jvm.Read(jvm.ZooKeeperServer, z.getenv))
 	if err != nil {
 		return z.Explain(err)
@@ -121,8 +117,8 @@ func (z *ZooKeeper) addUsers() error {
 		if isNo(z.env["ALLOW_ANONYMOUS_LOGIN"]) && len(secure.RequiredSchemes) == 0 {
 			return errors.New("ALLOW_ANONYMOUS_LOGIN forbids clients without a login, but none is required: set ZOO_ENABLE_AUTH=yes")
 		}
-		if len(names) > 0 {
-			z.warn("ZOO_SERVER_USERS", "this variable protects nothing, because ZOO_ENABLE_AUTH is not yes")
+		if len(names) > 0 && z.env["ZOO_ENABLE_AUTH"] == "" {
+			return errors.New("ZOO_SERVER_USERS alone would serve clients without a login: set ZOO_ENABLE_AUTH to yes, or to no")
 		}
 		return nil
 	case len(names) != len(passwords) || len(names) == 0 && secure.LoginConfig == "":

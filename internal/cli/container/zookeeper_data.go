@@ -31,11 +31,6 @@ func (z *ZooKeeper) placeData() error {
 		return err
 	}
 	z.Properties["dataDir"], z.Properties["dataLogDir"] = z.path(dir), z.path(log)
-	if z.Ensemble != nil {
-		if err := z.checkEnsembleData(dir, log); err != nil || !z.Ensemble.IsFirst {
-			return err
-		}
-	}
 	for _, dir := range slices.Compact([]string{dir, log}) {
 		z.warnWithoutVolume(dir, places)
 	}
@@ -109,16 +104,4 @@ func (z *ZooKeeper) hasFile(dir, prefix string) bool {
 	entries, err := os.ReadDir(filepath.Join(z.path(dir), "version-2"))
 	return errors.Is(err, fs.ErrPermission) ||
 		slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), prefix) })
-}
-
-// checkEnsembleData refuses data that serving from the first member alone could lose.
-func (z *ZooKeeper) checkEnsembleData(dir, log string) error {
-	switch {
-	case z.hasFile(dir, "currentEpoch"):
-		return fmt.Errorf("%s has the data of a member of Apache ZooKeeper's ensemble, which may lack changes that the others have; "+
-			"gregor's server does not replicate, so keep the old image for these services", dir)
-	case !z.Ensemble.IsFirst && (z.hasFile(dir, "snapshot.") || z.hasFile(log, "log.")):
-		return fmt.Errorf("%s has data, but only the member with the lowest id serves its data; give this server that id", dir)
-	}
-	return nil
 }

@@ -1,7 +1,6 @@
 package container
 
 import (
-	"reflect"
 	"testing"
 )
 
@@ -66,35 +65,36 @@ func TestZooKeeperKeepsItsLogOnAVolume(t *testing.T) {
 	}
 }
 
-func TestAllMembersOfAnEnsembleAgreeOnTheFirst(t *testing.T) {
-	for env, want := range map[string]Ensemble{
-		"ZOOKEEPER_SERVER_ID=1 ZOOKEEPER_SERVERS=a:1:2;b:3:4":             {"a:1", true, []string{"b:4"}},
-		"ZOOKEEPER_SERVER_ID=2 ZOOKEEPER_SERVERS=a:1:2;0.0.0.0:3:4":       {"a:1", false, []string{"a:2"}},
-		"ZOO_SERVER_ID=2 ZOO_SERVERS=a:1:2;b:3:4":                         {"a:1", false, []string{"a:2"}},
-		"ZOO_SERVER_ID=0 ZOO_SERVERS=a:1:2::5,b:3:4::0":                   {"b:3", true, []string{"a:2"}},
-		"ZOO_MY_ID=9 ZOO_SERVERS=server.9=a:1:2;2181,server.4=b:3:4;2181": {"b:3", false, []string{"b:4"}},
+func TestAnEnsembleIsRefusedAndTheMemberWithTheDataIsNamed(t *testing.T) {
+	for id, f := range map[string]fixture{
+		"1": {env: "ZOOKEEPER_SERVER_ID=1 ZOOKEEPER_SERVERS=a:1:2;b:3:4"},
+		"2": {files: pairs{"conf/zoo.cfg": "server.2=a:1:2\nserver.10=b:1:2:observer"}},
+		"0": {env: "ZOO_SERVER_ID=0 ZOO_SERVERS=a:1:2::5,b:3:4::0"},
+		"4": {env: "ZOO_MY_ID=9 ZOO_SERVERS=server.9=a:1:2;2181,server.4=b:3:4;2181"},
 	} {
-		z := zooKeeperOf(t, fixture{env: env}.open(t))
-		wantSettings(t, z.Settings, nil, "not replicated")
-		if !reflect.DeepEqual(z.Ensemble, &want) {
-			t.Errorf("%s: got %+v, want %+v", env, z.Ensemble, want)
-		}
+		_, err := f.open(t).ZooKeeper(t.Context())
+		wantRefusal(t, err, "keep the server with the id "+id+",")
+	}
+}
+
+// Earlier releases served an ensemble from its first member. That member may keep its id.
+func TestTheFirstMemberOfAnEnsembleKeepsItsDataAsTheOnlyServer(t *testing.T) {
+	files := pairs{"data/myid": "1", "data/version-2/snapshot.0": "", "datalog/version-2/log.1": ""}
+	for _, env := range []string{"ZOO_MY_ID=1", "ZOO_MY_ID=1 ZOO_SERVERS=server.1=a:1:2;2181"} {
+		z := zooKeeperOf(t, fixture{env, "/data /datalog", files}.open(t))
+		wantSettings(t, z.Settings, pairs{"dataDir": "/data", "dataLogDir": "/datalog"}, "")
 	}
 }
 
 func TestWhatZooKeeperCannotHonourIsRefused(t *testing.T) {
-	const ensemble = "ZOO_SERVERS=a:1:2,b:1:2 "
 	for want, f := range map[string]fixture{
-		"has 0 users":              {env: "ZOO_ENABLE_AUTH=yes ZOO_SERVER_PASSWORDS=SECRET"},
-		"forbids clients":          {env: "ALLOW_ANONYMOUS_LOGIN=no"},
-		"asks for protection":      {env: "ZOOKEEPER_REQUIRE_AUTH=SECRET"},
-		"is not in /datalog":       {"", "/data", pairs{"data/version-2/snapshot.0": ""}},
-		"no audit log":             {env: "ZOO_CONF_DIR=/c", files: pairs{"c/zoo.cfg": "audit.enable=true"}},
-		"audit.enable":             {files: pairs{"conf/java.env": "SERVER_JVMFLAGS=-Dzookeeper.audit.enable=true"}},
-		"lacks the id":             {env: ensemble},
-		"ZOO_TLS_QUORUM_ENABLE":    {env: ensemble + "ZOO_MY_ID=1 ZOO_TLS_QUORUM_ENABLE=true"},
-		"may lack changes":         {ensemble + "ZOO_MY_ID=1", "/data", pairs{"data/version-2/currentEpoch": "3"}},
-		"give this server that id": {ensemble + "ZOO_MY_ID=2", "/data", pairs{"data/version-2/log.1": ""}},
+		"has 0 users":            {env: "ZOO_ENABLE_AUTH=yes ZOO_SERVER_PASSWORDS=SECRET"},
+		"ZOO_SERVER_USERS alone": {env: "ZOO_SERVER_USERS=ann ZOO_SERVER_PASSWORDS=SECRET"},
+		"forbids clients":        {env: "ALLOW_ANONYMOUS_LOGIN=no"},
+		"asks for protection":    {env: "ZOOKEEPER_REQUIRE_AUTH=SECRET"},
+		"is not in /datalog":     {"", "/data", pairs{"data/version-2/snapshot.0": ""}},
+		"no audit log":           {env: "ZOO_CONF_DIR=/c", files: pairs{"c/zoo.cfg": "audit.enable=true"}},
+		"audit.enable":           {files: pairs{"conf/java.env": "SERVER_JVMFLAGS=-Dzookeeper.audit.enable=true"}},
 	} {
 		_, err := f.open(t).ZooKeeper(t.Context())
 		wantRefusal(t, err, want)

@@ -48,10 +48,10 @@ func testWurstmeister(_ *testing.T, p *docker.Project) {
 }
 
 func testBitnami(t *testing.T, p *docker.Project) {
-	second := p.Service("second").AwaitLog("this ensemble is not replicated")
-	second.Sh(`echo 'Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="kafka" password="of-kafka"; };' >/tmp/j
-		KAFKA_OPTS=-Djava.security.auth.login.config=/tmp/j zkCli.sh -server first:2181 ls /`, "brokers")
-	if out, _ := second.Exec("zkCli.sh", "ls", "/"); strings.Contains(out, "brokers") {
+	server := p.Service("zookeeper")
+	server.Sh(`echo 'Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="kafka" password="of-kafka"; };' >/tmp/j
+		KAFKA_OPTS=-Djava.security.auth.login.config=/tmp/j zkCli.sh -server zookeeper:2182 ls /`, "brokers")
+	if out, _ := server.Exec("zkCli.sh", "ls", "/"); strings.Contains(out, "brokers") {
 		t.Errorf("a client without a login has read the tree:\n%s", out)
 	}
 	p.Do("down")
@@ -77,11 +77,9 @@ func TestMountsAndStartScripts(t *testing.T) {
 			e.Run(t, name, "--user", "root", "-e", "CUSTOM_INIT_SCRIPT="+script, "gregor").AwaitExit(1).AwaitLog("Invalid value many")
 		}
 	})
-	t.Run("an ensemble with an open election port is refused", func(t *testing.T) {
+	t.Run("an ensemble is refused", func(t *testing.T) {
 		first := e.Run(t, "first", docker.Env("ZOO_MY_ID=1 ZOO_SERVERS=first:2888:3888,other:2888:3888", "gregor")...)
-		first.AwaitLog("binding to port")
-		e.Run(t, "other", "gregor", "nc", "-lk", "3888")
-		first.AwaitExit(1).AwaitLog("other:3888 is Apache ZooKeeper")
+		first.AwaitExit(1).AwaitLog("this configures an ensemble")
 	})
 	t.Run("an added step formats the data", func(t *testing.T) {
 		const script = `echo 'kafka-storage format --ignore-formatted -t $(kafka-storage random-uuid) -c /etc/kafka/kafka.properties \
