@@ -58,6 +58,9 @@ func (c *Client) prepare(ctx context.Context) error {
 	if err := s.readOwners(ctx); err != nil {
 		return err
 	}
+	if err := s.refuseSeparateServers(ctx); err != nil {
+		return err
+	}
 	if c.o.OwnZnodes {
 		if err := s.checkEnforcement(ctx); err != nil {
 			return err

@@ -2,7 +2,6 @@ package zk
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -49,29 +48,38 @@ func (c *Client) examine(s *session) (outdated string) {
 	return outdated
 }
 
-// lastTransaction returns the last zxid of a server. It uses the command srvr, which ZooKeeper
-// allows by default.
+// lastTransaction returns the last zxid of a server.
 func (c *Client) lastTransaction(addr string) (zxid int64, err error) {
-	ctx, cancel := context.WithTimeout(c.ctx, transport.MinDialTimeout)
+	text, err := c.serverStatus(c.ctx, addr, "Zxid")
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(text, 0, 64)
+}
+
+// serverStatus returns a field of a server's answer to the command srvr, which ZooKeeper always
+// allows.
+func (c *Client) serverStatus(ctx context.Context, addr, field string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, transport.MinDialTimeout)
 	defer cancel()
 	conn, err := c.o.DialWithoutLogin(ctx, addr)
 	if err != nil {
-		return 0, err
+		return "", err
 	}
 	defer func() { _ = conn.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
 	if _, err := io.WriteString(conn, "srvr"); err != nil {
-		return 0, err
+		return "", err
 	}
 	// Ignore read errors, because the server may reset the connection after its answer.
 	text, _ := io.ReadAll(io.LimitReader(conn, maxSrvrBytes))
 	for line := range strings.Lines(string(text)) {
-		if number, found := strings.CutPrefix(line, "Zxid: 0x"); found && strings.HasSuffix(line, "\n") {
-			return strconv.ParseInt(strings.TrimSpace(number), 16, 64)
+		if value, found := strings.CutPrefix(line, field+": "); found && strings.HasSuffix(line, "\n") {
+			return strings.TrimSpace(value), nil
 		}
 	}
-	return 0, errors.New("the server does not report its last transaction")
+	return "", fmt.Errorf("the server does not report its %s", field)
 }
 
 // reportOutage reports a health problem while the client has no connection to ZooKeeper.
