@@ -136,8 +136,10 @@ func (c *collector) bootstrap(ctx context.Context, seeds []string) (first *conne
 		if a.err != nil {
 			c.failedSeeds = append(c.failedSeeds, seeds[i])
 		} else if first == nil {
-			first, metadata = a.conn, a.resp
+			first, metadata, c.facts.seed = a.conn, a.resp, seeds[i]
 			continue
+		} else if areTwoClusters(metadata, a.resp) {
+			c.facts.otherSeeds = append(c.facts.otherSeeds, otherSeed{seeds[i], clusterIDOf(a.resp)})
 		}
 		a.conn.close()
 	}

@@ -22,9 +22,7 @@ func checksOfTopics() []string {
 
 func (c *collector) readMetadata(resp *kmsg.MetadataResponse) {
 	f := &c.facts
-	if resp.ClusterID != nil {
-		f.ClusterID = *resp.ClusterID
-	}
+	f.ClusterID = clusterIDOf(resp)
 	for _, b := range resp.Brokers {
 		c.addBroker(b.NodeID, b.Host, b.Port, b.Rack)
 	}
@@ -47,6 +45,25 @@ func (c *collector) readMetadata(resp *kmsg.MetadataResponse) {
 		f.Topics = append(f.Topics, found)
 	}
 	slices.SortFunc(f.Topics, func(a, b *topic) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+func clusterIDOf(resp *kmsg.MetadataResponse) string { return *cmp.Or(resp.ClusterID, new("")) }
+
+// areTwoClusters reports whether two responses come from different clusters. The cluster id alone
+// does not tell, because containers share a default id. Such clusters still differ in the ids of
+// their internal topics, which are never created again.
+func areTwoClusters(a, b *kmsg.MetadataResponse) bool {
+	internal := map[string][16]byte{}
+	for _, t := range slices.Concat(a.Topics, b.Topics) {
+		if !t.IsInternal || t.Topic == nil || t.TopicID == [16]byte{} {
+			continue
+		}
+		if id, isKnown := internal[*t.Topic]; isKnown && id != t.TopicID {
+			return true
+		}
+		internal[*t.Topic] = t.TopicID
+	}
+	return clusterIDOf(a) != clusterIDOf(b)
 }
 
 func at(topic string, partition int32) ident.TopicPartition {

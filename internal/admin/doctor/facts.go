@@ -26,10 +26,16 @@ type facts struct {
 	// OwnProblems contains the problems of the client's certificates in --command-config.
 	OwnProblems []health.Tally `json:"clientProblems,omitempty"`
 
+	seed       string      // the bootstrap address from which the cluster was read
+	otherSeeds []otherSeed // the bootstrap addresses that lead to other clusters
+
 	interval time.Duration // interval is the time between the two samples.
 	balance  *balance      // nil if no plan for balancing the replicas could be computed
 	gaps     []gap
 }
+
+// otherSeed is a bootstrap address of a cluster that the doctor does not check.
+type otherSeed struct{ address, clusterID string }
 
 // gap records that a check is incomplete because a fact could not be collected.
 type gap struct {

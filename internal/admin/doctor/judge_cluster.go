@@ -6,6 +6,13 @@ import "fmt"
 const maxVoterLagMs = 5000
 
 func judgeListeners(f *facts) (found findings) {
+	for _, other := range f.otherSeeds {
+		found.add(StatusError,
+			fmt.Sprintf("The bootstrap addresses lead to different clusters: %s to %q, and %s to %q. Only the first was checked.",
+				f.seed, f.ClusterID, other.address, other.clusterID),
+			"Give each client the addresses of one cluster only, or it picks a cluster by chance. If these brokers should be one "+
+				"cluster, compare their zookeeper.connect or controller.quorum.* settings.")
+	}
 	owners := map[string]int32{}
 	for _, b := range f.Brokers {
 		if b.Unreachable != "" {
