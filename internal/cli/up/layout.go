@@ -155,6 +155,7 @@ func (s *start) prepare(ctx context.Context, l *layout) error {
 		owned = optionKeys
 	}
 	for i, n := range l.Nodes {
+		setRetention(n, retentionOf(s.overrides))
 		n.SetForStart(owned, slices.Concat(l.forStart[i], l.webSettings(i), registrySettings(l.registryURLs, i), s.storeSettings()))
 	}
 	if err := s.overrideCluster(l); err != nil {

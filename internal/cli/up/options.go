@@ -43,7 +43,8 @@ func newOptions() *options {
 	f.level = f.String("log-level", "LEVEL", "What to log on standard error: TRACE, DEBUG, INFO, WARN or ERROR.").Default("WARN")
 	f.topic = f.String("topic", "NAME[:PARTITIONS]", "Create this topic unless it exists. May be repeated.").Repeatable()
 	f.file = f.String("file", "FILE", "Make the cluster match this file of gregor apply. It removes nothing.")
-	f.override = f.String("override", "KEY=VALUE", "A setting of the brokers, for this start only. May be repeated.").Repeatable()
+	f.override = f.String("override", "KEY=VALUE", "A setting of the brokers, for this start only. Settings of retention and "+
+		"compaction last until another --override replaces them. May be repeated.").Repeatable()
 	f.Examples = []string{
 		"gregor up", "gregor up --data /tmp/k --port 19092",
 		"gregor up --brokers 3", "gregor up --brokers 3 --secure", "gregor up --tiered",

@@ -147,6 +147,10 @@ func (s *start) runSingle(ctx context.Context, serve func()) int {
 		key, value, _ := strings.Cut(pair, "=")
 		props[key] = value
 	}
+	dir := config.SplitDirs(props["log.dirs"])[0]
+	if err := s.recallRetention(dir); err != nil {
+		return s.fail(err)
+	}
 	values, err := s.brokerSettings(props)
 	if err != nil {
 		return tool.Report(err, s.Flags, io)
@@ -165,7 +169,10 @@ func (s *start) runSingle(ctx context.Context, serve func()) int {
 		return s.fail(err)
 	}
 	say := func(line string) { fmt.Fprintln(io.Out, line) }
-	err = s.applyFile(ctx, []string{n.Addr("")}, nil, nil, say)
+	err = s.saveRetention(dir)
+	if err == nil {
+		err = s.applyFile(ctx, []string{n.Addr("")}, nil, nil, say)
+	}
 	if err == nil {
 		err = s.createTopics(ctx, []string{n.Addr("")}, nil, say)
 	}
