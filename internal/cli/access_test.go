@@ -33,22 +33,21 @@ func TestProducersAndConsumersReportAWrongPassword(t *testing.T) {
 	})
 	for _, c := range []struct {
 		line   string
-		code   int
 		prints string
 	}{
-		{"console-consumer --include t.*", 1, "sasl.jaas.config"},
-		{"consumer-perf-test --topic t --num-records 1 --timeout 600000", 1, "sasl.jaas.config"},
-		{"share-consumer-perf-test --topic t --num-records 1 --timeout 600000", 1, "sasl.jaas.config"},
-		{"producer-perf-test --topic t --num-records 1 --record-size 1 --throughput -1", 1, "sasl.jaas.config"},
-		{"verifiable-consumer --topic t --group-id g", 1, "sasl.jaas.config"},
-		{"verifiable-producer --topic t --max-messages 1", 0, "errors.SaslAuthenticationException"},
+		{"console-consumer --include t.*", "sasl.jaas.config"},
+		{"consumer-perf-test --topic t --num-records 1 --timeout 600000", "sasl.jaas.config"},
+		{"share-consumer-perf-test --topic t --num-records 1 --timeout 600000", "sasl.jaas.config"},
+		{"producer-perf-test --topic t --num-records 1 --record-size 1 --throughput -1", "sasl.jaas.config"},
+		{"verifiable-consumer --topic t --group-id g", "sasl.jaas.config"},
+		{"verifiable-producer --topic t --max-messages 1", "errors.SaslAuthenticationException"},
 	} {
 		t.Run(strings.Fields(c.line)[0], func(t *testing.T) {
 			t.Parallel()
 			var out kit.Buffer
 			code := cli.Execute(kit.Context(t), commandLine(t, c.line, addr, settings), tool.IO{Out: &out, Err: &out}, cli.Commands())
-			if code != c.code || !strings.Contains(out.String(), c.prints) {
-				t.Errorf("got exit code %d and\n%s\nwant %d and %q", code, out.String(), c.code, c.prints)
+			if code != 1 || !strings.Contains(out.String(), c.prints) {
+				t.Errorf("got exit code %d and\n%s\nwant 1 and %q", code, out.String(), c.prints)
 			}
 		})
 	}

@@ -3,7 +3,8 @@
 //
 // Each subpackage implements one tool or a family of related tools. Start at [Commands] and
 // [ServerCommands] to find the package of a tool. Scripts depend on the tools that replace Kafka's,
-// so these tools keep Kafka's options, output and exit codes, oddities included.
+// so these tools keep Kafka's options and output, oddities included. But a command that did not do
+// what was asked exits with 1, also where Kafka's tool exits with 0.
 //
 // A command uses only the streams and the context that it is given, and returns an exit code
 // instead of calling os.Exit. Tests can therefore run it in their own process.

@@ -19,7 +19,7 @@ func TestDeletionProtectionPage(t *testing.T) {
 	p.Background("gregor configs" + at + "--alter --broker-defaults --add-config log.retention.ms=2592000000").Exits(1).
 		Prints("instead of 31536000000")
 	p.Write("offsets.json", `{"version":1,"partitions":[{"topic":"ledger","partition":0,"offset":-1}]}`)
-	trim := p.Sh("gregor delete-records"+at+"--offset-json-file offsets.json", "To lift the protection")
+	trim := p.Background("gregor delete-records" + at + "--offset-json-file offsets.json").Exits(1).Prints("To lift the protection")
 
 	p.Sh(strings.Replace(deletion.Find(`run: (.*=false)`), "HOST:PORT", "localhost:9092", 1))
 	trim.Again().Exits(0).Prints("low_watermark")

@@ -23,7 +23,7 @@ func TestGroupsPage(t *testing.T) {
 	p.Sh("echo third order | gregor produce orders --partition 0")
 	converted.Prints("third order").Interrupt().Prints("a total of 1 messages")
 	p.Rest()
-	p.Sh("kafka-consumer-groups.sh --bootstrap-server localhost:9092 --describe --group billing", "not found")
+	p.Background("kafka-consumer-groups.sh --bootstrap-server localhost:9092 --describe --group billing").Exits(1).Prints("not found")
 }
 
 func TestShareGroupsPage(t *testing.T) {

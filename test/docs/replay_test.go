@@ -33,7 +33,7 @@ func TestReplayPage(t *testing.T) {
 	running := p.Background("kafka-console-consumer.sh --bootstrap-server localhost:9092 --topic orders --group billing"+
 		" --from-beginning --command-property auto.commit.interval.ms=50").Prints("order 5", "order 6")
 	p.Await("--describe")
-	p.Sh(resetBilling+"--all-topics --to-earliest --execute", p.Block("Assignments can only be reset"))
+	p.Background(resetBilling + "--all-topics --to-earliest --execute").Exits(1).Prints(p.Block("Assignments can only be reset"))
 	running.Interrupt()
 
 	p.Await("--state")

@@ -37,15 +37,15 @@ func TestGroupsWithMembers(t *testing.T) {
 		{"consumer-groups", "--list", "--state"},
 		{"consumer-groups", "--list", "--state", "Stable"},
 		{"consumer-groups", "--list", "--type"},
-		{"consumer-groups", "--delete-offsets", "--group", "lively", "--topic", "watched"},
 	} {
 		p.compare(t, step{kind: "sort", args: args})
 	}
+	p.compare(t, step{kind: "sort", args: words("consumer-groups --delete-offsets --group lively --topic watched"), onlyOursFails: true})
 	for _, args := range [][]string{
 		{"consumer-groups", "--delete", "--group", "lively"},
 		{"consumer-groups", "--reset-offsets", "--group", "lively", "--topic", "watched", "--to-earliest", "--execute"},
 	} {
-		p.compare(t, step{kind: "error", args: args})
+		p.compare(t, step{kind: "error", args: args, onlyOursFails: true})
 	}
 }
 

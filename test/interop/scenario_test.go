@@ -23,6 +23,7 @@ import (
 //	$sort COMMAND        ignore the order of the output lines
 //	$error COMMAND       expect a failure; compare only the exit code and the first line
 //	$code COMMAND        compare only the exit code
+//	$! COMMAND           gregor's tool exits with 1, and Kafka's with 0; also $sort! and so on
 //	$until TEXT COMMAND  repeat gregor's tool until it prints TEXT; compare nothing
 //	$stop                stop the broker, so that its files are complete
 //	$start               start the broker again
@@ -41,6 +42,8 @@ type step struct {
 	args    []string
 	stdin   string
 	replace []replacement
+	// onlyOursFails marks a failure after which Kafka's tool exits with 0.
+	onlyOursFails bool
 }
 
 type replacement struct {
@@ -67,7 +70,8 @@ func parseScenario(file, text string) ([]step, error) {
 				replacement{re, strings.ReplaceAll(strings.TrimSuffix(to, " "), `\n`, "\n")})
 		case strings.HasPrefix(line, "$"):
 			kind, command, _ := strings.Cut(line[1:], " ")
-			steps = append(steps, step{line: i + 1, kind: kind, args: words(command), replace: replace})
+			kind, onlyOursFails := strings.CutSuffix(kind, "!")
+			steps = append(steps, step{line: i + 1, kind: kind, args: words(command), replace: replace, onlyOursFails: onlyOursFails})
 		case strings.HasPrefix(line, "<") && len(steps) > 0:
 			steps[len(steps)-1].stdin += strings.TrimPrefix(strings.TrimPrefix(line, "<"), " ") + "\n"
 		default:
@@ -189,7 +193,11 @@ func (p *pair) until(t *testing.T, st step) {
 
 func (p *pair) diff(t *testing.T, st step, ours, theirs reference.Result) {
 	t.Helper()
-	if ours.Code != theirs.Code {
+	isExpected := ours.Code == theirs.Code
+	if st.onlyOursFails && os.Getenv("GREGOR_TOOLS") != "apache" {
+		isExpected = ours.Code == 1 && theirs.Code == 0
+	}
+	if !isExpected {
 		t.Errorf("line %d: %s: our exit code is %d, Apache Kafka's %d\n%s",
 			st.line, strings.Join(st.args, " "), ours.Code, theirs.Code, both(ours, theirs))
 		return

@@ -51,7 +51,8 @@ func TestVerifiableToolsPrintKafkasEvents(t *testing.T) {
 		ours := p.ours(t, "ours", "", words(line))
 		name, args := p.args("them", words(line))
 		theirs := apacheTool(t, p.kafka, "", name, args...)
-		p.diff(t, step{args: words(line)}, comparableEvents(t, ours), comparableEvents(t, theirs))
+		st := step{args: words(line), onlyOursFails: strings.Contains(line, "compacted")}
+		p.diff(t, st, comparableEvents(t, ours), comparableEvents(t, theirs))
 	}
 }
 

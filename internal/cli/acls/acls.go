@@ -3,6 +3,7 @@ package acls
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -67,6 +68,7 @@ func lines(entries []entry) string {
 func (f *options) askAndRemove(ctx context.Context, resources []resource) error {
 	f.io.AnnounceOrigin()
 	in := bufio.NewReader(f.io.Input(ctx))
+	var unanswered error
 	for _, r := range resources {
 		if len(r.entries) > 0 {
 			fmt.Fprintf(f.io.Out, "Are you sure you want to remove ACLs: \n %s from resource filter `%s`? (y/n)\n",
@@ -78,14 +80,17 @@ func (f *options) askAndRemove(ctx context.Context, resources []resource) error 
 		if ctx.Err() != nil {
 			return tool.Exit(tool.Interrupted)
 		}
-		if !strings.EqualFold(strings.TrimSpace(answer), "y") {
-			continue
-		}
-		if err := f.perform(ctx, []resource{r}); err != nil {
-			return err
+		switch strings.ToLower(strings.TrimSpace(answer)) {
+		case "y":
+			if err := f.perform(ctx, []resource{r}); err != nil {
+				return err
+			}
+		case "n", "no":
+		default: // In a script, the input is usually empty.
+			unanswered = errors.New("ACLs were not removed, because the answer was neither y nor n. In a script, add --force")
 		}
 	}
-	return nil
+	return unanswered
 }
 
 // removeACLs removes the entries that the options specify. If they specify none, it removes all

@@ -52,13 +52,14 @@ func printVersions(ctx context.Context, c *client.Cluster, asJSON bool) error {
 	if err != nil {
 		return err
 	}
+	outcome := tool.FailIf(slices.ContainsFunc(brokers, func(b brokerAPIs) bool { return b.Error != "" }))
 	if asJSON {
-		return tool.PrintJSON(c.IO.Out, brokers)
+		return cmp.Or(tool.PrintJSON(c.IO.Out, brokers), outcome)
 	}
 	for _, b := range brokers {
 		b.print(c.IO)
 	}
-	return nil
+	return outcome
 }
 
 // brokerAPIs lists the API versions that one broker supports. It is also the format of --output

@@ -179,6 +179,7 @@ func unregister(ctx context.Context, c *client.Cluster, id int32) error {
 		fmt.Fprint(c.IO.Err, warning)
 	case tool.TooOld(err):
 		fmt.Fprintln(c.IO.Out, "The target cluster does not support the broker unregistration API.")
+		return tool.Exit(1)
 	case errors.Is(err, kerr.BrokerIDNotRegistered):
 		return fmt.Errorf("Broker %d is not registered: %s", id, strings.TrimSpace(err.Error()))
 	default:
@@ -236,6 +237,7 @@ func unregisterController(ctx context.Context, c *client.Cluster, id int32) erro
 		fmt.Fprintf(c.IO.Out, "Controller %d is no longer registered.\n", id)
 	case tool.TooOld(err):
 		fmt.Fprintln(c.IO.Out, "The target cluster does not support the controller unregistration API.")
+		return tool.Exit(1)
 	default:
 		return err
 	}

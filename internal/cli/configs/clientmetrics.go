@@ -119,10 +119,12 @@ func (f *metricsTool) runDescribe(ctx context.Context, c *configsClient) error {
 	if err != nil {
 		return err
 	}
+	var outcome error
 	if f.name.Seen() {
 		names = slices.DeleteFunc(names, func(name string) bool { return name != f.name.Value() })
 		if len(names) == 0 {
 			fmt.Fprintf(c.io.Failures(), "The client metric resource %s doesn't exist and doesn't have dynamic config.\n", f.name.Value())
+			outcome = tool.Exit(1)
 		}
 	}
 	described := make([]describedEntity, len(names))
@@ -132,7 +134,7 @@ func (f *metricsTool) runDescribe(ctx context.Context, c *configsClient) error {
 		}
 	}
 	if f.JSON() {
-		return tool.PrintJSON(c.io.Out, described)
+		return cmp.Or(tool.PrintJSON(c.io.Out, described), outcome)
 	}
 	for _, d := range described {
 		fmt.Fprintf(c.io.Out, "Client metrics configs for %s are:\n", tool.Cell(d.Name))
@@ -140,7 +142,7 @@ func (f *metricsTool) runDescribe(ctx context.Context, c *configsClient) error {
 			fmt.Fprintf(c.io.Out, "  %s=%s\n", entry.Name, *cmp.Or(entry.Value, new("null")))
 		}
 	}
-	return nil
+	return outcome
 }
 
 // runChange implements both --alter and --delete. Deleting a subscription removes all of its

@@ -36,7 +36,7 @@ func TestMetricsToolManagesSubscriptions(t *testing.T) {
 	tooltest.RunCases(t, ClientMetricsCommand(), answerMetrics, []tooltest.Case{
 		{Args: "--list", Out: "a\nb\n"},
 		{Args: "--describe --name a", Out: "Client metrics configs for a are:\n  match=\n  metrics=*\n"},
-		{Args: "--describe --name c --output json", Out: "[]\n", Err: "resource c doesn't exist"},
+		{Args: "--describe --name c --output json", Code: 1, Out: "[]\n", Err: "resource c doesn't exist"},
 		{Args: "--alter --name a --metrics x,y --metrics z --interval=",
 			Out: "Altered client metrics config for a.\n", Changes: "SET metrics=x,y,z; DELETE interval.ms="},
 		{Args: "--delete --name a", Out: "Deleted client metrics config for a.\n",

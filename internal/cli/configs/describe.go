@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,11 +63,13 @@ func (f *options) runDescribe(ctx context.Context, c *configsClient, entities []
 			return fmt.Errorf("Error while executing config command: The topic '%s' does not exist.", e.name)
 		}
 		if !known {
+			// A group or a broker can get settings before it exists, so "none" is an answer there.
+			outcome := tool.FailIf(e.kind == topicEntities || e.kind == metricEntities)
 			if f.JSON() {
-				return tool.PrintJSON(c.io.Out, []describedEntity{})
+				return cmp.Or(tool.PrintJSON(c.io.Out, []describedEntity{}), outcome)
 			}
 			fmt.Fprintf(c.io.Out, "The %s '%s' doesn't exist and doesn't have dynamic config.\n", strings.TrimSuffix(e.kind, "s"), e.name)
-			return nil
+			return outcome
 		}
 	}
 	described := []describedEntity{}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gregor/internal/base/javaregex"
+	"gregor/internal/base/neterr"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/process"
 	"gregor/internal/cli/tool"
@@ -54,22 +55,44 @@ func (c *consoleConsumer) run(ctx context.Context) error {
 	out := bufio.NewWriterSize(c.io.Out, 64<<10)
 	err := c.consume(ctx, out)
 	if flushErr := out.Flush(); flushErr != nil && err == nil {
-		err = errStdoutGone
+		err = outputError(flushErr)
 	}
-	c.close()
+	if errors.Is(err, errIdle) && !c.hasBroker() {
+		err = errors.New("no broker has answered; start the brokers, or correct --bootstrap-server")
+	}
+	isSettled := c.close()
 	fmt.Fprintf(c.io.Err, "Processed a total of %d messages\n", c.count)
 	if c.events {
 		fmt.Fprintln(c.io.Out, "shutdown_complete")
 	}
 	switch {
-	case errors.Is(err, errStdoutGone):
-		return nil
 	case errors.Is(err, context.Canceled) && ctx.Err() != nil:
 		return tool.Exit(tool.Interrupted)
-	case errors.Is(err, errIdle):
-		return nil
+	case err == nil, errors.Is(err, errIdle), errors.Is(err, errStdoutGone):
+		return tool.FailIf(!isSettled)
 	}
 	return err
+}
+
+// hasBroker reports whether a broker has ever answered, so that a timeout means "no records".
+// --timeout-ms may be too short for a first answer, so hasBroker allows another second.
+func (c *consoleConsumer) hasBroker() bool {
+	if len(c.client.DiscoveredBrokers()) > 0 {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	defer client.EndWith(ctx, c.client)()
+	return c.client.Ping(ctx) == nil
+}
+
+// outputError tells a closed pipe, whose reader wants no more records, from a failure such as a
+// full disk.
+func outputError(err error) error {
+	if neterr.IsReset(err) {
+		return errStdoutGone
+	}
+	return fmt.Errorf("cannot print the records: %w", err)
 }
 
 var (
@@ -211,7 +234,7 @@ func (c *consoleConsumer) format(out *bufio.Writer, r *kgo.Record) error {
 func (c *consoleConsumer) flush(out *bufio.Writer) error {
 	if err := out.Flush(); err != nil {
 		fmt.Fprintln(c.io.Err, "Unable to write to standard out, closing consumer.")
-		return errStdoutGone
+		return outputError(err)
 	}
 	return nil
 }
@@ -245,21 +268,26 @@ func (c *consoleConsumer) commit(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-// close commits what has been printed, leaves the group and ends the client.
-func (c *consoleConsumer) close() {
+// close commits what has been printed, leaves the group and ends the client. It reports whether
+// the brokers have taken the last offsets and acknowledgements.
+func (c *consoleConsumer) close() (isSettled bool) {
+	isSettled = true
 	ctx, stop := client.Closing(c.client)
 	defer stop()
 	if c.autoCommit {
 		if err := c.positions.commit(ctx, c.client); err != nil {
 			client.WarnNotCommitted(c.io, err)
+			isSettled = false
 		}
 		c.positions.forget()
 	}
 	c.client.AllowRebalance()
 	if err := c.client.FlushAcks(ctx); err != nil {
 		fmt.Fprintf(c.io.Err, "WARN The last records were not acknowledged within %v, and may be delivered again.\n", client.CloseTimeout)
+		isSettled = false
 	}
 	client.Close(c.client)
+	return isSettled
 }
 
 func (f *consumerFlags) run(ctx context.Context, io tool.IO) error {

@@ -124,6 +124,7 @@ type consoleProducer struct {
 	unsent unsentRecords
 	// withoutTopic counts the records that were given up because their topic was missing.
 	withoutTopic atomic.Int64
+	hasFailed    atomic.Bool // whether any record was given up
 
 	mu sync.Mutex // guards io.Err
 }
@@ -211,6 +212,9 @@ func (p *consoleProducer) finish(ctx context.Context, readErr error) error {
 	if lost := int(p.withoutTopic.Load()); lost > 0 {
 		err = errors.Join(err, fmt.Errorf("the topic was deleted, and lacks %s of the input", words.Count(lost, "record")))
 	}
+	if err == nil && ctx.Err() == nil {
+		return tool.FailIf(p.hasFailed.Load())
+	}
 	return tool.OrInterrupted(ctx, err)
 }
 
@@ -249,6 +253,7 @@ func (p *consoleProducer) log(r *kgo.Record, err error) {
 	if err == nil {
 		return
 	}
+	p.hasFailed.Store(true)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) {
 		p.withoutTopic.Add(1)
 	}

@@ -116,7 +116,7 @@ func (closedOutput) Write([]byte) (int, error) { return 0, os.ErrClosed }
 
 func TestShareConsumerReleasesWhatItCannotWrite(t *testing.T) {
 	tooltest.RunCases(t, shareConsumerWith(closedOutput{}), answerShare,
-		[]tooltest.Case{{Args: allJobs, Err: "Unable to write", Changes: "release 0; release 1; release 2"}})
+		[]tooltest.Case{{Args: allJobs, Code: 1, Err: "Unable to write", Changes: "release 0; release 1; release 2"}})
 }
 
 // slowOutput is a slow io.Writer. It counts the fetches that reach the broker during its writes.

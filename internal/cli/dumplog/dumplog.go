@@ -31,10 +31,12 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 		verifyOnly: f.verifyOnly.Seen(), sanityOnly: f.sanityOnly.Seen(),
 		maxMessageSize: int64(f.maxMessageSize.Int()), maxBytes: int64(f.maxBytes.Int()), errors: dumpErrors{},
 	}
-	d.warn = func(text string) {
+	hasSkipped := false
+	d.skip = func(text string) {
 		// Flush first, so that standard output and standard error appear in order on a terminal.
 		_ = out.Flush()
 		fmt.Fprintln(io.Err, text)
+		hasSkipped = true
 	}
 	if f.JSON() {
 		d.print = &jsonPrinter{w: out}
@@ -49,7 +51,7 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 			return fmt.Errorf("%s: %w", file, err)
 		}
 		if !known {
-			d.warn("Ignoring unknown file " + file)
+			d.skip("Ignoring unknown file " + file)
 		}
 	}
 	d.print.end()
@@ -57,7 +59,9 @@ func (f *options) run(ctx context.Context, io tool.IO) error {
 		return err
 	}
 	d.errors.print(io.Err)
-	return nil
+	// In a dump, a mismatch is a part of the result. Compaction leaves gaps between offsets.
+	delete(d.errors, nonConsecutive)
+	return tool.FailIf(hasSkipped || d.verifyOnly && len(d.errors) > 0)
 }
 
 // dumper goes through files and hands what it finds to a printer.
@@ -66,7 +70,7 @@ type dumper struct {
 	print                  printer
 	deep, printData        bool
 	decode                 decoder
-	warn                   func(string)
+	skip                   func(why string) // reports a file that cannot be printed
 	verifyOnly, sanityOnly bool
 	maxMessageSize         int64
 	maxBytes               int64

@@ -62,7 +62,7 @@ func TestDumpLogPrintsKafkasLines(t *testing.T) {
 				t.Fatal(err)
 			}
 			out, errs, code := runDumpLog(t, args...)
-			if code != 0 {
+			if isSkipped := name == "unknown"; (code != 0) != isSkipped {
 				t.Errorf("exit code %d: %s", code, errs)
 			}
 			sameLines(t, out, string(want))
@@ -214,7 +214,7 @@ func TestDamagedSnapshotIsReported(t *testing.T) {
 		"at least 10 bytes":      func(b []byte) []byte { return b[:9] },
 	} {
 		writeFile(t, file, change(bytes.Clone(good)))
-		if out, errs, code := runDumpLog(t, "--files", file); code != 0 ||
+		if out, errs, code := runDumpLog(t, "--files", file); code != 1 ||
 			!strings.Contains(errs, want) || strings.Contains(out, "producerId") {
 			t.Errorf("%s: exit code %d, %q, %q", want, code, errs, out)
 		}

@@ -257,15 +257,15 @@ func (d *dumper) dumpTransactions(file string) error {
 	return nil
 }
 
-// dumpProducers prints the producer state in a .snapshot file. As in Kafka, a corrupt file causes
-// only a warning, because a broker can rebuild it from the log.
+// dumpProducers prints the producer state in a .snapshot file. As in Kafka, a corrupt file does not
+// end the dump, because a broker can rebuild it from the log.
 func (d *dumper) dumpProducers(file string) error {
 	b, err := os.ReadFile(file)
 	if err != nil {
 		return err
 	}
 	if err := d.dumpSnapshot(b); err != nil {
-		d.warn(err.Error())
+		d.skip(err.Error())
 	}
 	return nil
 }

@@ -23,7 +23,7 @@ func (f *applicationReset) run(ctx context.Context, io tool.IO) error {
 		return err
 	}
 	defer done()
-	err = f.reset(ctx, &groupsClient{kadm.NewClient(cl), cl, io})
+	err = f.reset(ctx, &groupsClient{Client: kadm.NewClient(cl), kafka: cl, io: io})
 	if err == nil || errors.As(err, new(*tool.ExitError)) {
 		return err
 	}
@@ -72,10 +72,7 @@ func (f *applicationReset) reset(ctx context.Context, c *groupsClient) error {
 	if err := f.deleteInternal(ctx, c, internal); err != nil {
 		return err
 	}
-	if plan.hasMissingTopics {
-		return tool.Exit(1)
-	}
-	return nil
+	return tool.FailIf(plan.hasMissingTopics)
 }
 
 // topicsToDelete chooses the application's internal topics among those of the cluster.

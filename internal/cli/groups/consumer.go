@@ -80,7 +80,7 @@ func (f *consumerTool) runValidateRegex(io tool.IO) error {
 	if _, err := regexp.Compile(re); err != nil {
 		reason := strings.TrimPrefix(err.Error(), "error parsing regexp: ")
 		fmt.Fprintf(io.Out, "The regular expression `%s` is invalid: %s.\n", re, reason)
-		return nil
+		return tool.Exit(1)
 	}
 	fmt.Fprintf(io.Out, "The regular expression `%s` is valid.\n", re)
 	return nil

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,20 +41,27 @@ func (f *options) deletable(ctx context.Context, c *groupsClient, foreign string
 	if err != nil {
 		return nil, d, err
 	}
-	listed, err := c.listGroups(ctx, f.kind, nil, nil)
+	listed, err := ListAll(ctx, c.kafka, nil, nil)
 	if err != nil {
 		return nil, d, err
 	}
-	states := map[string]string{}
+	byName := map[string]Listing{}
 	for _, g := range listed {
-		states[g.Group] = g.State
+		byName[g.Group] = g
 	}
 	d.failed = map[string]string{}
 	for _, group := range chosen {
-		switch state, found := states[group]; {
+		switch g, found := byName[group]; {
 		case !found:
 			d.failed[group] = fmt.Sprintf(foreign, group)
-		case !inactive(state):
+			// The list also lacks the groups that this user may not describe.
+			_, err := c.describeGroups(ctx, []string{group})
+			c.failed = c.failed || !errors.Is(err, kerr.GroupIDNotFound)
+		case !f.kind.has(g):
+			d.failed[group] = fmt.Sprintf(foreign, group)
+			c.failed = true
+		case !inactive(g.State):
+			c.failed = true
 			d.failed[group] = tool.JavaError(kerr.NonEmptyGroup,
 				new(fmt.Sprintf("%s group '%s' is not EMPTY.", capital(f.kind.name), group)))
 		default:
@@ -74,6 +82,7 @@ func (d *deletion) run(ctx context.Context, c *groupsClient, groups []string) er
 	for _, r := range results.Sorted() {
 		if r.Err != nil {
 			d.failed[r.Group] = tool.JavaError(r.Err, &r.ErrMessage)
+			c.noteDeletion(r.Err)
 			continue
 		}
 		d.deleted = append(d.deleted, r.Group)

@@ -49,6 +49,7 @@ func (c *groupsClient) deleteOffsets(ctx context.Context, group string, partitio
 			err, _ = results.Lookup(tp.Topic, tp.Partition)
 		}
 		status[tp], failed = err, failed || err != nil
+		c.noteDeletion(err)
 	}
 	switch {
 	case top != nil:

@@ -76,7 +76,7 @@ func (f *consumerTool) runDescribe(ctx context.Context, c *groupsClient) error {
 			return err
 		}
 		if !f.JSON() {
-			f.printGroups(c.io, groups)
+			f.printGroups(c, groups)
 		} else if err := list.add(groups); err != nil {
 			return err
 		}
@@ -87,16 +87,19 @@ func (f *consumerTool) runDescribe(ctx context.Context, c *groupsClient) error {
 	return nil
 }
 
-func (f *consumerTool) printGroups(io tool.IO, groups []groupDescription) {
+func (f *consumerTool) printGroups(c *groupsClient, groups []groupDescription) {
 	for _, g := range groups {
 		g.escapeNames()
 		switch {
 		case f.members.Seen():
-			g.printMembers(io, f.verbose.Seen())
+			g.printMembers(c.io, f.verbose.Seen())
 		case f.state.Seen():
-			g.printState(io, f.verbose.Seen())
+			g.printState(c.io, f.verbose.Seen())
+		case len(g.Offsets) == 0 && g.Protocol != "" && g.Protocol != "consumer":
+			c.fail(fmt.Sprintf("Group '%s' is not a consumer group (%s) and has no offsets. Use --members or --state.",
+				g.Group, g.Protocol))
 		default:
-			g.printOffsets(io, f.verbose.Seen())
+			g.printOffsets(c.io, f.verbose.Seen())
 		}
 	}
 }

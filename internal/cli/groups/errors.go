@@ -10,28 +10,33 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// failure prints an error and chooses the exit code. As in Kafka's tools, the code is 0 if a broker
-// returned the error, unless --output json or k.refusalFails is set. It is always 1 if the cluster
-// is unreachable.
-func (k kind) failure(io tool.IO, err error) error {
+// finish prints the error that has ended an action, and chooses the exit code.
+func (c *groupsClient) finish(k kind, err error) error {
 	prefix := "Executing " + k.name + " group command failed due to "
-	var usage *tool.UsageError
-	var exit *tool.ExitError
-	var answered *groupError
-	var plain *answeredError
-	var missing *missingPartition
 	switch {
-	case err == nil, errors.As(err, &usage), errors.As(err, &exit):
+	case err == nil:
+	case errors.As(err, new(*tool.UsageError)), errors.As(err, new(*tool.ExitError)):
 		return err
-	case errors.As(err, &answered), errors.As(err, &plain), errors.As(err, &missing):
-		printGroupError(io, prefix+err.Error())
-		if io.JSONOnly || k.refusalFails {
-			return tool.Exit(1)
-		}
-		return nil
+	case errors.As(err, new(*groupError)), errors.As(err, new(*answeredError)), errors.As(err, new(*missingPartition)):
+		c.fail(prefix + err.Error())
+	default:
+		c.fail(prefix + tool.Explain(err))
 	}
-	printGroupError(io, prefix+tool.Explain(err))
-	return tool.Exit(1)
+	return tool.FailIf(c.failed)
+}
+
+// fail prints an error after which the action goes on, but the tool exits with 1.
+func (c *groupsClient) fail(message string) {
+	printGroupError(c.io, message)
+	c.failed = true
+}
+
+// noteDeletion makes the tool exit with 1 after a deletion has failed, unless there was nothing to
+// delete.
+func (c *groupsClient) noteDeletion(err error) {
+	if err != nil && !errors.Is(err, kerr.GroupIDNotFound) && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		c.failed = true
+	}
 }
 
 func printGroupError(io tool.IO, message string) { fmt.Fprintln(io.Failures(), "\nError: "+message) }

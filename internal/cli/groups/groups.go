@@ -37,7 +37,7 @@ func (f *options) perform(ctx context.Context, io tool.IO, a actions) error {
 		defer cancel()
 		defer client.EndWith(ctx, cl)()
 	}
-	c := &groupsClient{kadm.NewClient(cl), cl, io}
+	c := &groupsClient{Client: kadm.NewClient(cl), kafka: cl, io: io}
 	switch {
 	case f.list.Seen():
 		err = a.runList(ctx, c)
@@ -50,7 +50,7 @@ func (f *options) perform(ctx context.Context, io tool.IO, a actions) error {
 	case f.deleteOffsets.Seen():
 		err = a.runDeleteOffsets(ctx, c)
 	}
-	return f.kind.failure(io, err)
+	return c.finish(f.kind, err)
 }
 
 // groupsClient is the tool's connection to a cluster.
@@ -58,6 +58,8 @@ type groupsClient struct {
 	*kadm.Client
 	kafka *kgo.Client
 	io    tool.IO
+	// failed is set if a part of the action has failed, and its error was printed.
+	failed bool
 }
 
 // chosen returns the groups that --group or --all-groups names.

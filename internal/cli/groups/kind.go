@@ -7,7 +7,6 @@ type kind struct {
 	has            func(Listing) bool
 	topicOption    string
 	relativeResets bool // the tool has --shift-by and --by-duration
-	refusalFails   bool // whether a broker's error yields exit code 1 instead of 0
 }
 
 func consumerKind() kind {
@@ -26,8 +25,7 @@ func shareKind() kind {
 
 func streamsKind() kind {
 	return kind{
-		name: "streams", has: func(g Listing) bool { return g.Type == "Streams" }, topicOption: "input-topic",
-		relativeResets: true, refusalFails: true,
+		name: "streams", has: func(g Listing) bool { return g.Type == "Streams" }, topicOption: "input-topic", relativeResets: true,
 		states: []string{"Dead", "Stable", "NotReady", "Reconciling", "Empty", "Assigning"},
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -147,11 +146,6 @@ func listFor(
 }
 
 func (g groupDescription) printOffsets(io tool.IO, verbose bool) {
-	if len(g.Offsets) == 0 && g.Protocol != "" && g.Protocol != "consumer" {
-		printGroupError(io,
-			fmt.Sprintf("Group '%s' is not a consumer group (%s) and has no offsets. Use --members or --state.", g.Group, g.Protocol))
-		return
-	}
 	if !g.announce(io, len(g.Offsets)) {
 		return
 	}

@@ -35,6 +35,11 @@ func (f *options) resetEach(ctx context.Context, c *groupsClient, reset resetter
 	if !tool.ExactlyOne(f.scenarios()...) {
 		return tool.Usagef("Option '[reset-offsets]' requires one of the following scenarios: [%s]", tool.Join(f.scenarios(), ", "))
 	}
+	// A program reads the plan, so all remarks and errors go to standard error.
+	result := c.io
+	if f.export.Seen() || f.JSON() {
+		c.io.Out = c.io.Err
+	}
 	groups, err := f.chosen(ctx, c)
 	if err != nil {
 		return err
@@ -53,7 +58,7 @@ func (f *options) resetEach(ctx context.Context, c *groupsClient, reset resetter
 		}
 		plan = append(plan, lines...)
 	}
-	return f.printPlan(c.io, plan, len(groups) == 1 && !f.allGroups.Seen(), layout)
+	return f.printPlan(result, plan, len(groups) == 1 && !f.allGroups.Seen(), layout)
 }
 
 func (f *consumerTool) runReset(ctx context.Context, c *groupsClient) error {
@@ -62,7 +67,7 @@ func (f *consumerTool) runReset(ctx context.Context, c *groupsClient) error {
 
 func (f *consumerTool) resetGroup(ctx context.Context, c *groupsClient, group string, file []plannedOffset) ([]plannedOffset, error) {
 	state, err := c.stateOf(ctx, group)
-	if err != nil || !mayReset(c.io, group, state) {
+	if err != nil || !c.mayReset(group, state) {
 		return nil, err
 	}
 	lines, err := f.planGroup(ctx, c, group, file, c.committed)
@@ -74,10 +79,9 @@ func (f *consumerTool) resetGroup(ctx context.Context, c *groupsClient, group st
 
 // mayReset reports whether a group is inactive, so that its offsets may be reset. Otherwise it
 // prints an error.
-func mayReset(io tool.IO, group, state string) bool {
+func (c *groupsClient) mayReset(group, state string) bool {
 	if !inactive(state) {
-		printGroupError(io,
-			fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state))
+		c.fail(fmt.Sprintf("Assignments can only be reset if the group '%s' is inactive, but the current state is %s.", group, state))
 	}
 	return inactive(state)
 }
@@ -108,7 +112,7 @@ func (f *options) planGroup(
 			}
 		}
 		if len(wanted) == 0 {
-			printGroupError(c.io, "No reset plan for group "+group+" found.")
+			c.fail("No reset plan for group " + group + " found.")
 			return nil, nil
 		}
 		err = c.clamp(ctx, wanted)
@@ -143,6 +147,7 @@ func (f *options) resetScope(ctx context.Context, c *groupsClient, group string,
 	if len(committed) == 0 {
 		fmt.Fprintln(c.io.Err, tool.Cell("WARN The group '"+group+"' has no offsets, so --all-topics resets nothing. "+
 			"Check the group's name, or name the topics."))
+		c.failed = c.failed || !f.allGroups.Seen()
 	}
 	return slices.Collect(maps.Keys(committed)), nil
 }

@@ -42,7 +42,7 @@ func (f *shareTool) runDescribe(ctx context.Context, c *groupsClient) error {
 		}
 		switch {
 		case g.State == "Dead":
-			printGroupError(c.io, "Share group '"+tool.Cell(g.Group)+"' does not exist.")
+			c.fail("Share group '" + tool.Cell(g.Group) + "' does not exist.")
 		case f.members.Seen():
 			g.printMembers(c.io, f.verbose.Seen())
 		case f.state.Seen():

@@ -52,6 +52,7 @@ func (c *groupsClient) shareOffsets(ctx context.Context, group string) ([]shareO
 			o := shareOffset{TopicPartition: ident.TopicPartition{Topic: t.Topic, Partition: p.Partition}}
 			if err := tool.Answer(p.ErrorCode, p.ErrorMessage); err != nil {
 				fmt.Fprintf(c.io.Err, "WARN The offset of group %s in %s is left out: %v\n", group, o.TopicPartition, err)
+				c.failed = true
 				continue
 			}
 			if p.StartOffset >= 0 {
@@ -165,6 +166,7 @@ func (f *shareTool) runDeleteOffsets(ctx context.Context, c *groupsClient) error
 		if !answered {
 			err = cmp.Or(refused, errors.New("The coordinator's response does not have this topic."))
 		}
+		c.noteDeletion(err)
 		if err != nil {
 			t.add(topic, "Error: "+err.Error())
 			continue

@@ -89,7 +89,7 @@ live            127.0.0.1:PORT_  (1)      Stable          4            3        
 		{Args: "--reset-offsets --group idle --all-topics --to-current --execute --export", Out: "a,0,4\nb,0,10\n\n", Changes: "a=4; b=10"},
 		{Args: "--reset-offsets --group none --topic a --to-offset 0 --dry-run --export", Out: "a,0,2\n\n"},
 		{Args: "--reset-offsets --group live --topic a --to-latest --execute", Code: 1, Err: "Share group 'live' is not empty."},
-		{Args: "--reset-offsets --group idle --topic secret --to-latest --execute", Out: `
+		{Args: "--reset-offsets --group idle --topic secret --to-latest --execute", Code: 1, Out: `
 Error: Executing share group command failed due to Topic authorization failed. Failed altering group offsets for the following partitions: [secret-0]
 `},
 		{Args: "--delete-offsets --group idle --topic b --topic a", Out: `
@@ -97,7 +97,7 @@ TOPIC           STATUS
 a               Successful
 b               Error: This server does not host this topic-partition.
 `},
-		{Args: "--delete --group idle --group live --group other", Changes: "delete group idle", Out: `
+		{Args: "--delete --group idle --group live --group other", Code: 1, Changes: "delete group idle", Out: `
 Error: Deletion of some share groups failed:
 * Group 'live' could not be deleted due to: org.apache.kafka.common.errors.GroupNotEmptyException: Share group 'live' is not EMPTY.
 * Group 'other' could not be deleted due to: org.apache.kafka.common.errors.GroupIdNotFoundException: Group 'other' is not a share group.

@@ -27,7 +27,7 @@ func (f *streamsTool) runDelete(ctx context.Context, c *groupsClient) error {
 			if err != nil {
 				return err
 			}
-			internal[group] = g.ownTopics(c.io, g.InternalTopics)
+			internal[group] = g.ownTopics(c, g.InternalTopics)
 		}
 	}
 	if err := d.run(ctx, c, groups); err != nil {
@@ -62,7 +62,7 @@ func (f *streamsTool) deleteAfterReset(ctx context.Context, c *groupsClient, g s
 	if f.allInternalTopics.Seen() {
 		topics = slices.Concat(topics, g.InternalTopics)
 	}
-	_, err := c.deleteTopics(ctx, g.ownTopics(c.io, sortedSet(topics)))
+	_, err := c.deleteTopics(ctx, g.ownTopics(c, sortedSet(topics)))
 	failed := "Deleting internal topics for group '" + g.Group + "' failed "
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
@@ -83,14 +83,14 @@ var internalSuffix = regexp.MustCompile(
 // ownTopics returns the topics whose names show that the application created them, and warns about
 // the rest. A member can declare any topic as internal, which must not trick an operator into
 // deleting that topic.
-func (g streamsGroup) ownTopics(io tool.IO, topics []string) []string {
+func (g streamsGroup) ownTopics(c *groupsClient, topics []string) []string {
 	var own []string
 	for _, topic := range topics {
 		if strings.HasPrefix(topic, g.Group+"-") && internalSuffix.MatchString(topic) && !slices.Contains(g.InputTopics, topic) {
 			own = append(own, topic)
 			continue
 		}
-		printGroupError(io, fmt.Sprintf(
+		c.fail(fmt.Sprintf(
 			"The internal topic '%s' is not inferred as internal and thus will not be deleted with the group '%s'.", topic, g.Group))
 	}
 	return own
@@ -104,11 +104,13 @@ func (c *groupsClient) deleteTopics(ctx context.Context, topics []string) (faile
 	}
 	results, err := c.DeleteTopics(ctx, topics...)
 	if err != nil {
+		c.failed = true
 		return topics, err
 	}
 	for _, topic := range topics {
 		if refused := results[topic].Err; refused != nil {
 			failed, err = append(failed, topic), cmp.Or(err, refused)
+			c.noteDeletion(refused)
 		}
 	}
 	return failed, err

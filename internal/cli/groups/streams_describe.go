@@ -17,7 +17,6 @@ func (f *streamsTool) runDescribe(ctx context.Context, c *groupsClient) error {
 		return err
 	}
 	groups := []streamsGroup{}
-	var incomplete error
 	for _, name := range names {
 		g, err := c.describeStreamsGroup(ctx, name, f.topology.Seen())
 		if err == nil && !anySeen(f.members, f.state, f.topology) {
@@ -28,14 +27,13 @@ func (f *streamsTool) runDescribe(ctx context.Context, c *groupsClient) error {
 		}
 		switch {
 		case f.topology.Seen() && g.topologyStatus != topologyAvailable:
-			printGroupError(c.io, g.whyNoTopology())
-			incomplete = tool.Exit(1)
+			c.fail(g.whyNoTopology())
 		case f.JSON():
 			groups = append(groups, g)
 		case f.topology.Seen():
 			fmt.Fprintln(c.io.Out, topologyText(g.Topology))
 		case g.State == "Dead":
-			printGroupError(c.io, "Streams group '"+tool.Cell(name)+"' does not exist.")
+			c.fail("Streams group '" + tool.Cell(name) + "' does not exist.")
 		case f.state.Seen():
 			g.printState(c.io, f.verbose.Seen())
 		case len(g.Members) == 0: // Kafka's tool prints nothing for a group without members.
@@ -48,9 +46,9 @@ func (f *streamsTool) runDescribe(ctx context.Context, c *groupsClient) error {
 		}
 	}
 	if f.JSON() {
-		return cmp.Or(tool.PrintJSON(c.io.Out, groups), incomplete)
+		return tool.PrintJSON(c.io.Out, groups)
 	}
-	return incomplete
+	return nil
 }
 
 // addStreamsOffsets adds the offsets of the partitions that active tasks read or that have a

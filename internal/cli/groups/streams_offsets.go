@@ -21,10 +21,10 @@ func (f *streamsTool) resetGroup(ctx context.Context, c *groupsClient, group str
 	foreign := "One or more topics are not part of the group '" + group + "'."
 	g, err := c.describeStreamsGroup(ctx, group, false)
 	if errors.Is(err, kerr.GroupIDNotFound) && f.topic.Seen() {
-		printGroupError(c.io, foreign)
+		c.fail(foreign)
 		return nil, nil
 	}
-	if err != nil || !mayReset(c.io, group, g.State) {
+	if err != nil || !c.mayReset(group, g.State) {
 		return nil, err
 	}
 	committed, err := f.committed(ctx, c, g)
@@ -38,7 +38,7 @@ func (f *streamsTool) resetGroup(ctx context.Context, c *groupsClient, group str
 	}
 	own := slices.Concat(g.InputTopics, topicsOf(ident.SortedPartitions(committed)))
 	if f.topic.Seen() && slices.ContainsFunc(lines, func(l plannedOffset) bool { return !slices.Contains(own, l.Topic) }) {
-		printGroupError(c.io, foreign)
+		c.fail(foreign)
 		return nil, nil
 	}
 	if !f.execute.Seen() {

@@ -113,10 +113,11 @@ Topologies:
 		{Args: reset + "--group idle --all-input-topics --dry-run", Out: "in,0,6\n\n"},
 		{Args: reset + "--group idle --all-input-topics --execute", Out: "in,0,6\n\n", Changes: "commit 6; delete idle-s-changelog"},
 		{Args: reset + "--group live --all-input-topics --execute",
-			Out: "\nError: Assignments can only be reset if the group 'live' is inactive, but the current state is Stable.\n\n"},
+			Code: 1, Out: "\n",
+			Err: "Error: Assignments can only be reset if the group 'live' is inactive, but the current state is Stable."},
 		{Args: reset + "--group other --all-input-topics --execute --output json", Code: 1, Err: "is not a streams group"},
 		{Args: "--reset-offsets --export --group idle --input-topic x --to-latest --execute --delete-all-internal-topics",
-			Out: "\nError: One or more topics are not part of the group 'idle'.\n\n"},
+			Code: 1, Out: "\n", Err: "Error: One or more topics are not part of the group 'idle'."},
 		{Args: "--delete-offsets --group idle --all-input-topics", Changes: "delete offsets of in", Out: `Request succeeded for deleting offsets from group idle.
 
 TOPIC           PARTITION  STATUS
@@ -124,7 +125,8 @@ in              0          Successful
 `},
 		{Args: "--delete --group idle", Changes: "delete group idle",
 			Out: "Deletion of requested streams groups ('idle') was successful.\n"},
-		{Args: "--delete --group idle --delete-all-internal-topics", Changes: "delete group idle; delete idle-repartition; delete idle-s-changelog", Out: `
+		{Args: "--delete --group idle --delete-all-internal-topics", Code: 1,
+			Changes: "delete group idle; delete idle-repartition; delete idle-s-changelog", Out: `
 Error: The internal topic 'x-changelog' is not inferred as internal and thus will not be deleted with the group 'idle'.
 Deletion of requested streams groups ('idle') was successful.
 Deletion of associated internal topics of the streams groups ('idle') was successful.

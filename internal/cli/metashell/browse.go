@@ -11,7 +11,7 @@ func (s *shell) visit(targets []string, missing string, do func(target string, m
 	for _, target := range targets {
 		matches := s.resolve(target)
 		if len(matches) == 0 {
-			s.printf(missing+"\n", target)
+			s.fail(missing+"\n", target)
 		}
 		for _, m := range matches {
 			do(target, m)
@@ -22,7 +22,7 @@ func (s *shell) visit(targets []string, missing string, do func(target string, m
 func (s *shell) cat(targets []string) {
 	s.visit(targets, "cat: %s: No such file or directory.", func(target string, m match) {
 		if m.isDirectory() {
-			s.printf("cat: %s: Is a directory\n", target)
+			s.fail("cat: %s: Is a directory\n", target)
 			return
 		}
 		s.printf("%s\n", m.text)

@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// shell runs commands. As in Kafka's tool, their errors are part of the output and do not change
-// the exit code.
+// shell runs commands. As in Kafka's tool, their errors are part of the output.
 type shell struct {
 	root        node
 	out         *bufio.Writer
@@ -19,9 +18,15 @@ type shell struct {
 	workingDir  []string
 	history     []string
 	exited      bool
+	failed      bool // whether a command has printed an error
 }
 
 func (s *shell) printf(format string, args ...any) { fmt.Fprintf(s.out, format, args...) }
+
+func (s *shell) fail(format string, args ...any) {
+	s.printf(format, args...)
+	s.failed = true
+}
 
 type command struct {
 	name, arguments  string
@@ -76,15 +81,15 @@ func (s *shell) execute(words []string) {
 	option := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") })
 	switch {
 	case !ok:
-		s.printf("invalid choice: '%s' (choose from '%s')\n", words[0], strings.Join(s.commandNames(), "', '"))
+		s.fail("invalid choice: '%s' (choose from '%s')\n", words[0], strings.Join(s.commandNames(), "', '"))
 	case slices.Contains(args, "-h") || slices.Contains(args, "--help"):
 		s.man(words[:1])
 	case option >= 0:
-		s.printf("unrecognized arguments: '%s'\n", args[option])
+		s.fail("unrecognized arguments: '%s'\n", args[option])
 	case len(args) > c.maxArgs:
-		s.printf("unrecognized arguments: '%s'\n", strings.Join(args[c.maxArgs:], " "))
+		s.fail("unrecognized arguments: '%s'\n", strings.Join(args[c.maxArgs:], " "))
 	case len(args) < c.minArgs:
-		s.printf("too few arguments\n")
+		s.fail("too few arguments\n")
 	default:
 		c.run(s, args)
 	}

@@ -2,6 +2,7 @@ package metashell
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 
@@ -49,6 +50,6 @@ func build(f *tool.Flags) tool.Action {
 			return s.runInteractive(ctx, io)
 		}
 		s.execute(f.Rest)
-		return s.out.Flush()
+		return cmp.Or(s.out.Flush(), tool.FailIf(s.failed))
 	}
 }

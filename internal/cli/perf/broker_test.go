@@ -28,7 +28,8 @@ func TestPerfToolsWorkWithARealBroker(t *testing.T) {
 		t.Helper()
 		var out, errs bytes.Buffer
 		code := c.Exec(t.Context(), append(args, server...), tool.IO{In: strings.NewReader(""), Out: &out, Err: &errs})
-		if code != 0 || !regexp.MustCompile(`^(?:`+want+`)$`).MatchString(out.String()) {
+		isIncomplete := strings.Contains(want, "WARNING: Exiting")
+		if (code != 0) != isIncomplete || !regexp.MustCompile(`^(?:`+want+`)$`).MatchString(out.String()) {
 			t.Fatalf("%v: exit code %d\n%s%swant %s", args, code, out.String(), errs.String(), want)
 		}
 	}

@@ -91,7 +91,7 @@ func (f *consumerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	if ctx.Err() != nil {
 		return tool.Exit(tool.Interrupted)
 	}
-	return nil
+	return tool.FailIf(c.records < c.want)
 }
 
 // consumerPerf holds the state of one run of kafka-consumer-perf-test.

@@ -74,7 +74,7 @@ func (f *producerPerfFlags) run(ctx context.Context, io tool.IO) error {
 	if f.printMetrics.Seen() {
 		metrics.print(io.Out, "producer-metrics", props["client.id"])
 	}
-	return nil
+	return tool.FailIf(len(p.failed) > 0)
 }
 
 // transaction returns the transactional id and the duration of each transaction. The id is "" if
@@ -206,11 +206,5 @@ func (p *producerPerf) finish(ctx context.Context, open bool) error {
 			fmt.Fprintf(p.io.Err, "%d records failed with: %s\n", n, text)
 		}
 	}
-	switch {
-	case unsent != nil, ctx.Err() != nil:
-		return unsent
-	case len(p.failed) > 0 && p.all.count == 0:
-		return tool.Exit(1)
-	}
-	return nil
+	return unsent
 }

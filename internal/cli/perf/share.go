@@ -70,7 +70,7 @@ func (f *sharePerfFlags) run(ctx context.Context, io tool.IO) error {
 	if ctx.Err() != nil {
 		return tool.Exit(tool.Interrupted)
 	}
-	return nil
+	return tool.FailIf(!p.hasEnough())
 }
 
 func (p *sharePerf) addMember(props map[string]string) error {

@@ -73,6 +73,8 @@ type reassigner struct {
 	*client.Cluster
 	asJSON  bool
 	timeout time.Duration // how long to retry starting moves between log directories
+	// skippedBroker is set if a broker is down, so that its throttles could not be changed.
+	skippedBroker bool
 }
 
 func joinSorted(words []string) string {

@@ -107,6 +107,9 @@ func (m moveState) replica() topicReplica { return topicReplica{m.TopicPartition
 
 func (m moveState) done() bool { return m.State != moveActive && m.State != moveElsewhere }
 
+// strays reports whether the replica is neither in the target directory nor on its way there.
+func (m moveState) strays() bool { return m.State != moveActive && m.State != moveCompleted }
+
 func (m moveState) String() string {
 	switch m.State {
 	case moveMissingDir:

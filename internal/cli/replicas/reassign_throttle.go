@@ -140,6 +140,7 @@ func (c *reassigner) eachBroker(ctx context.Context, brokers map[int32]bool, edi
 			if down {
 				fmt.Fprintf(c.IO.Err, "WARN Broker %d is down: its throttles were not changed. Repeat the command when it is up again.\n",
 					id)
+				c.skippedBroker = true
 			}
 			return down
 		})

@@ -1,6 +1,7 @@
 package replicas
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,8 @@ func (s partitionState) String() string {
 // settlePause is how long to wait for a broker that may be behind the controller.
 const settlePause = 300 * time.Millisecond
 
-// verify prints the progress of a plan, and removes the throttles when nothing moves any more.
+// verify prints the progress of a plan, and removes the throttles when nothing moves any more. It
+// fails if the plan is neither complete nor in progress.
 func (c *reassigner) verify(ctx context.Context, plan *reassignment, preserve bool) error {
 	states, anyRunning, err := c.partitionStates(ctx, plan)
 	if err == nil && slices.ContainsFunc(states, partitionState.strays) {
@@ -70,15 +72,18 @@ func (c *reassigner) verify(ctx context.Context, plan *reassignment, preserve bo
 			return err
 		}
 	}
+	outcome := tool.FailIf(c.skippedBroker || slices.ContainsFunc(states, partitionState.strays) ||
+		slices.ContainsFunc(moves, moveState.strays))
 	if !c.asJSON {
-		return nil
+		return outcome
 	}
-	return tool.PrintJSON(c.IO.Out, struct {
+	err = tool.PrintJSON(c.IO.Out, struct {
 		Partitions       []partitionState `json:"partitions"`
 		Moves            []moveState      `json:"logDirMoves"`
 		AnyRunning       bool             `json:"anyReassignmentRunning"` // includes reassignments outside this plan
 		ThrottlesCleared bool             `json:"throttlesCleared"`
 	}{append([]partitionState{}, states...), append([]moveState{}, moves...), anyRunning, clear})
+	return cmp.Or(err, outcome)
 }
 
 func (c *reassigner) partitionStates(ctx context.Context, plan *reassignment) (states []partitionState, anyRunning bool, err error) {
@@ -165,7 +170,10 @@ func (c *reassigner) cancel(ctx context.Context, plan *reassignment, preserve bo
 	if preserve {
 		return nil
 	}
-	return c.clearThrottles(ctx, plan)
+	if err := c.clearThrottles(ctx, plan); err != nil {
+		return err
+	}
+	return tool.FailIf(c.skippedBroker)
 }
 
 // runningReassignment is one line of --list. It is also the format of --output json.

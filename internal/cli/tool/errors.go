@@ -52,6 +52,14 @@ func (e *ExitError) Unwrap() error { return e.Err }
 // must already have printed the reason.
 func Exit(code int) error { return &ExitError{Code: code} }
 
+// FailIf returns Exit(1) if a tool has printed an error and gone on, and otherwise nil.
+func FailIf(failed bool) error {
+	if failed {
+		return Exit(1)
+	}
+	return nil
+}
+
 // completeError is an error whose message already tells the user what is wrong and what to do.
 // Explain prints the message alone, without the text of wrapping errors.
 type completeError interface {

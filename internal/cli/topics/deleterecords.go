@@ -132,8 +132,9 @@ func deleteRecords(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets
 	slices.SortFunc(done, func(a, b deletion) int {
 		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
+	outcome := tool.FailIf(slices.ContainsFunc(done, func(d deletion) bool { return d.Error != "" }))
 	if asJSON {
-		return tool.PrintJSON(io.Out, done)
+		return cmp.Or(tool.PrintJSON(io.Out, done), outcome)
 	}
 	fmt.Fprintln(io.Out, "Records delete operation completed:")
 	for _, d := range done {
@@ -143,7 +144,7 @@ func deleteRecords(ctx context.Context, admin *kadm.Client, offsets kadm.Offsets
 		}
 		fmt.Fprintf(io.Out, "partition: %s-%d\tlow_watermark: %d\n", d.Topic, d.Partition, d.LowWatermark)
 	}
-	return nil
+	return outcome
 }
 
 // protectionRefusals returns an error message for each topic whose deletion.protection setting

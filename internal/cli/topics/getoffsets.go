@@ -170,8 +170,7 @@ func (f *offsetsFlags) run(ctx context.Context, io tool.IO) error {
 		return tool.Usagef("%v", err)
 	}
 	err := f.list(ctx, io)
-	var usage *tool.UsageError
-	if err == nil || errors.As(err, &usage) {
+	if err == nil || errors.As(err, new(*tool.UsageError)) || errors.As(err, new(*tool.ExitError)) {
 		return err
 	}
 	fmt.Fprintln(io.Err, "Error occurred: "+tool.Explain(err))
@@ -230,12 +229,17 @@ type foundOffset struct {
 
 func (f *offsetsFlags) print(ctx context.Context, client *kgo.Client, req *kmsg.ListOffsetsRequest, io tool.IO) error {
 	found := []foundOffset{}
+	hasSkipped := false
+	skip := func(topic string, partition int32, err error) {
+		fmt.Fprintf(io.Err, "Skip getting offsets for topic-partition %s-%d due to error: %s\n", topic, partition, tool.JavaError(err, nil))
+		hasSkipped = true
+	}
 	for _, shard := range client.RequestSharded(ctx, req) {
 		if shard.Err != nil {
 			if lost, ok := shard.Req.(*kmsg.ListOffsetsRequest); ok && shard.Meta.NodeID < 0 && tool.IsBrokerAnswer(shard.Err) {
 				for _, t := range lost.Topics {
 					for _, p := range t.Partitions {
-						skipOffset(io, t.Topic, p.Partition, shard.Err)
+						skip(t.Topic, p.Partition, shard.Err)
 					}
 				}
 				continue
@@ -245,7 +249,7 @@ func (f *offsetsFlags) print(ctx context.Context, client *kgo.Client, req *kmsg.
 		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range t.Partitions {
 				if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-					skipOffset(io, t.Topic, p.Partition, err)
+					skip(t.Topic, p.Partition, err)
 				} else if p.Offset >= 0 {
 					found = append(found, foundOffset{t.Topic, p.Partition, p.Offset, p.Timestamp, p.LeaderEpoch})
 				}
@@ -257,14 +261,10 @@ func (f *offsetsFlags) print(ctx context.Context, client *kgo.Client, req *kmsg.
 		return strings.Compare(fmt.Sprintf("%s-%d", a.Topic, a.Partition), fmt.Sprintf("%s-%d", b.Topic, b.Partition))
 	})
 	if f.JSON() {
-		return tool.PrintJSON(io.Out, found)
+		return cmp.Or(tool.PrintJSON(io.Out, found), tool.FailIf(hasSkipped))
 	}
 	for _, o := range found {
 		fmt.Fprintf(io.Out, "%s:%d:%d\n", o.Topic, o.Partition, o.Offset)
 	}
-	return nil
-}
-
-func skipOffset(io tool.IO, topic string, partition int32, err error) {
-	fmt.Fprintf(io.Err, "Skip getting offsets for topic-partition %s-%d due to error: %s\n", topic, partition, tool.JavaError(err, nil))
+	return tool.FailIf(hasSkipped)
 }

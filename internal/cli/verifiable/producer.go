@@ -1,6 +1,7 @@
 package verifiable
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -92,7 +93,7 @@ func (f *producerFlags) run(ctx context.Context, io tool.IO) error {
 	case err != nil && f.wantsMore(p.sent):
 		return fmt.Errorf("The producer has stopped after %d records: %w", p.sent, err)
 	}
-	return p.events.failure()
+	return cmp.Or(p.events.failure(), tool.FailIf(p.acked < p.sent))
 }
 
 // awaitTurn waits until --throughput allows the next record. It returns false if the tool is

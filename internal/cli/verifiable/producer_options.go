@@ -24,7 +24,7 @@ type producerFlags struct {
 
 func buildProducer(flags *tool.Flags) tool.Action {
 	flags.About = "Produces the numbers 0, 1, 2, ... and prints a line of JSON for each, which tells whether it was acknowledged.\n" +
-		"A record that fails does not change the exit code. It is sent again only if --command-config sets retries."
+		"A record that fails is sent again only if --command-config sets retries. The tool goes on, and then exits with 1."
 	flags.Examples = []string{
 		"kafka-verifiable-producer.sh --bootstrap-server localhost:9092 --topic numbers --max-messages 1000 --throughput 100",
 	}

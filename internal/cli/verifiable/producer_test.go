@@ -17,7 +17,7 @@ func TestEachRecordFailsAfterMaxBlockWithoutABroker(t *testing.T) {
 	code := ProducerCommand().Exec(t.Context(), args, tool.IO{Out: &events, Err: io.Discard})
 	out := events.String()
 	want := `TimeoutException","message":"Topic t not present in metadata after 20 ms."`
-	if code != 0 || strings.Count(out, want) != 2 || !strings.Contains(out, `"sent":2,"acked":0`) {
-		t.Errorf("got exit code %d and\n%s\nwant 0, and twice %s", code, out, want)
+	if code != 1 || strings.Count(out, want) != 2 || !strings.Contains(out, `"sent":2,"acked":0`) {
+		t.Errorf("got exit code %d and\n%s\nwant 1, and twice %s", code, out, want)
 	}
 }

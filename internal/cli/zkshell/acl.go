@@ -33,14 +33,14 @@ func (s *shell) parseACL(text string) []proto.ACL {
 	for _, entry := range strings.Split(text, ",") {
 		first, last := strings.IndexByte(entry, ':'), strings.LastIndexByte(entry, ':')
 		if first < 0 || first == last {
-			s.warn("%s does not have the form scheme:id:perm", entry)
+			s.fail(errorf("%s does not have the form scheme:id:perm", entry))
 			continue
 		}
 		acl := proto.ACL{ID: proto.ID{Scheme: entry[:first], ID: entry[first+1 : last]}}
 		for _, letter := range entry[last+1:] {
 			perm := permission(letter)
 			if perm == 0 {
-				s.warn("Unknown perm type: %c", letter)
+				s.fail(errorf("Unknown perm type: %c", letter))
 			}
 			acl.Perms |= perm
 		}

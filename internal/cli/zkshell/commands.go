@@ -453,8 +453,7 @@ func runDeleteAll(s *shell, ctx context.Context, a arguments) error {
 			failed = failed || slices.ContainsFunc(r.Parts, func(p proto.MultiPart) bool { return p.Err != proto.OK })
 		}
 		if failed {
-			s.warn("Failed to delete some node(s) in the subtree!")
-			return nil
+			return errorf("Failed to delete some node(s) in the subtree!")
 		}
 	}
 	return nil
@@ -472,6 +471,7 @@ func runSync(s *shell, ctx context.Context, a arguments) error {
 		s.print("Sync is OK\n")
 	case errors.As(err, &code):
 		s.print("Sync has failed. rc=%d\n", int32(code))
+		s.code = exitFailed
 	default:
 		return err
 	}

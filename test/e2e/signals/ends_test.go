@@ -101,10 +101,8 @@ func TestEveryToolKeepsItsTimeout(t *testing.T) {
 	forEachFault(t, withTimeout, func(r row) bool { return !r.outlastsOutages }, func(t *testing.T, r row, p *peer) {
 		tool := start(t, p, shortTimeout, strings.NewReader("\"a\"\n"), r.line+" "+r.timeout)
 		tool.wait(t, 2*endsWithin) // some tools apply the timeout to each of several steps
-		failed := tool.code != 0 || r.failure != "" && strings.Contains(tool.out.String(), r.failure)
-		// A tool that never got a response must fail. Consumers with a timeout option are exempt:
-		// as in Kafka, they exit successfully when it expires.
-		if p.at == nil && r.timeout == "" && !failed {
+		// A tool that never got a response must fail.
+		if p.at == nil && tool.code == 0 {
 			t.Errorf("%s succeeds without any answer:\n%s", r.line, &tool.out)
 		}
 	})

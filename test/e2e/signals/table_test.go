@@ -25,8 +25,6 @@ type row struct {
 	// brokers restart.
 	outlastsOutages bool
 	hasNoTimeout    bool // the tool waits forever, as Kafka's does
-	// failure is the error output of a tool that, like Kafka's, exits with code 0 when it fails.
-	failure string
 }
 
 const (
@@ -126,7 +124,7 @@ var rows = []row{
 	{line: "ub kafka-ready -z $PEER 1 $SECONDS"},
 	{line: "transactions list" + toBroker},
 	{line: "verifiable-consumer --topic orders --group-id $NAME" + toBroker, hasNoTimeout: true},
-	{line: "verifiable-producer --topic out --max-messages 1" + toBroker, failure: "producer_send_error"},
+	{line: "verifiable-producer --topic out --max-messages 1" + toBroker},
 	{line: "zookeeper-security-migration --zookeeper.acl unsecure --zookeeper.connect $PEER --zookeeper.connection.timeout $TIMEOUT" +
 		" --zk-tls-config-file $DIR/tls"},
 	{line: "zookeeper-shell $PEER -timeout $TIMEOUT ls /"},
