@@ -22,7 +22,8 @@ func TestServerOptionsAreCompletedAfterADash(t *testing.T) {
 		}},
 		{"up", "", nil},
 		{"server-start", "-", []string{
-			"-daemon", "--override", "--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version",
+			"-daemon", "--override", "--cluster-id-file",
+			"--log-level", "--log-format", "--log-file-max-bytes", "--log-old-files", "--version",
 		}},
 		{"kafka-server-start.sh", "--o", []string{"--override"}},
 		{"server-start", "", nil},

@@ -34,6 +34,9 @@ type Options struct {
 	// node that starts for the first time waits a moment, in case members of an existing cluster
 	// contact it. This option skips the wait.
 	NoOlderCluster bool
+	// ClusterIDFile, if not "", is a file outside the node's directories, in which the node
+	// remembers its cluster. While the file exists, the node refuses to begin or join another one.
+	ClusterIDFile string
 	// InContainer says that clients may reach the node through published ports, which the node
 	// cannot reach itself.
 	InContainer bool
@@ -63,6 +66,7 @@ type Node struct {
 
 	fitCoordinatorTopics bool
 	temporaryData        bool
+	clusterIDFile        string
 
 	live          *config.Live
 	dynamicConfig *settings.Dynamic
@@ -89,6 +93,7 @@ func newNode(o Options) *Node {
 	n := &Node{hooks: o.Hooks, disk: o.Hooks.disk(vfs.OS{}), dial: o.Dial, now: o.Now, logs: o.Logs}
 	n.fitCoordinatorTopics = o.FitCoordinatorTopics
 	n.temporaryData = o.TemporaryData
+	n.clusterIDFile = o.ClusterIDFile
 	if n.logs == nil {
 		n.logs = logging.Discard()
 	}

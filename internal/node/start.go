@@ -185,6 +185,9 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.plane.Join(ctx); err != nil {
 		return err
 	}
+	if err := n.refuseNewCluster(); err != nil {
+		return err
+	}
 	if err := n.lockDirs(n.live.Load()); err != nil {
 		return err
 	}
@@ -204,6 +207,9 @@ func (n *Node) start(ctx context.Context) error {
 	// outdated. Controllers that were restored from a backup lack the newer topics and settings.
 	// With their metadata, the broker would treat logs as strays or delete records.
 	if err := n.member.AwaitMetadata(ctx, n.plane.Controller().Committed); err != nil {
+		return err
+	}
+	if err := n.rememberCluster(); err != nil {
 		return err
 	}
 	// Before the logs are opened, wait until the dynamic settings in the current metadata are in

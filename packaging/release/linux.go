@@ -83,7 +83,9 @@ func (s *source) contents(home tree, staging string) (all files.Contents, _ erro
 	for _, name := range []string{"server.properties", "zookeeper.properties"} {
 		add(files.TypeConfigNoReplace, linuxFiles+name, "/etc/gregor/"+name, 0o640).Group = "gregor" // may contain passwords
 	}
-	data := add(files.TypeDir, "", "/var/lib/gregor", 0o750)
-	data.Owner, data.Group = "gregor", "gregor"
+	for _, dir := range []string{"/var/lib/gregor", "/var/lib/gregor-node"} {
+		state := add(files.TypeDir, "", dir, 0o750)
+		state.Owner, state.Group = "gregor", "gregor"
+	}
 	return all, nil
 }

@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gregor/internal/base/charset"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
-	"gregor/internal/cli/input"
 	"gregor/internal/cli/tool"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -91,7 +91,7 @@ func (f *producerFlags) newReader(ctx context.Context, io tool.IO) (recordReader
 		}
 		return newLineReader(&bomWarner{Reader: io.In, log: io.Err}, f.topic.Value(), props, prompter(io))
 	}
-	lines, err := newLineReader(input.AsUTF8(io.In), f.topic.Value(), props, prompter(io))
+	lines, err := newLineReader(charset.NewReader(io.In), f.topic.Value(), props, prompter(io))
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"fmt"
+	"strings"
 
 	"gregor/internal/cli/tool"
 	"gregor/internal/protocol/ident"
@@ -28,14 +29,15 @@ func (f *options) printPlan(io tool.IO, plan []plannedOffset, single bool, layou
 	case f.JSON():
 		return tool.PrintJSON(io.Out, plan)
 	case f.export.Seen():
-		out := tool.ForData(io.Out)
+		var csv strings.Builder
 		for _, p := range plan {
 			if !single {
-				fmt.Fprint(out, csvField(p.Group)+",")
+				csv.WriteString(csvField(p.Group) + ",")
 			}
-			fmt.Fprintf(out, "%s,%d,%d\n", csvField(p.Topic), p.Partition, p.Offset)
+			fmt.Fprintf(&csv, "%s,%d,%d\n", csvField(p.Topic), p.Partition, p.Offset)
 		}
-		fmt.Fprintln(io.Out)
+		_, err := fmt.Fprintln(tool.ForData(io.Out), csv.String())
+		return err
 	default:
 		fmt.Fprint(io.Out, "\n", layout(plan))
 	}

@@ -63,6 +63,7 @@ func runServerStart(ctx context.Context, args []string, io tool.IO, serve func()
 		log:      f.log,
 		warnings: append(pathWarnings, warnings...),
 		warning:  advertisedPortWarning(f, values),
+		options:  node.Options{ClusterIDFile: f.idFile},
 	}
 	return b.run(ctx, io, serve)
 }

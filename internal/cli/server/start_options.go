@@ -22,10 +22,11 @@ func StartCommand(serve func()) tool.Command {
 }
 
 // serverFlags are the options of server-start and zookeeper-server-start. Only brokers have
-// overrides.
+// overrides and idFile.
 type serverFlags struct {
 	file      string
 	overrides []string
+	idFile    string // --cluster-id-file
 	log       logOptions
 	daemon    bool
 }
@@ -37,6 +38,8 @@ Starts a broker with the settings of a properties file. It ends on SIGTERM or Ct
   -daemon                    Start in the background, and return when the broker is ready. Its log goes to
                              $LOG_DIR/kafkaServer-NODE.out (LOG_DIR is ./logs unless it is set).
   --override property=value  Set a property. It wins over the file. May be repeated.
+  --cluster-id-file FILE     Remember the cluster in this file, which belongs on the system's disk. While it exists,
+                             the node refuses to begin a new cluster, as it would if its disk is not mounted.
   --log-level LEVEL          TRACE, DEBUG, INFO (the default), WARN, ERROR. While the broker runs:
                              kafka-configs.sh --entity-type broker-loggers.
 ` + logUsage + `  --version                  Print the version and end.
@@ -75,6 +78,12 @@ func parseServerStart(args []string) (serverFlags, error) {
 				return f, err
 			}
 			f.overrides = append(f.overrides, v)
+		case name == "--cluster-id-file":
+			v, err := take()
+			if err != nil {
+				return f, err
+			}
+			f.idFile = v
 		case isLogOption(name):
 			v, err := take()
 			if err != nil {

@@ -271,13 +271,14 @@ func errorf(format string, args ...any) error {
 
 // execute runs one command, prints its error if it fails, and records its exit code.
 func (s *shell) execute(ctx context.Context, words []string) {
+	previous := s.code
+	s.code = 0
 	err := s.run(ctx, words)
 	switch {
 	case s.ended: // quit keeps the exit code of the previous command.
+		s.code = previous
 	case err != nil:
 		s.fail(err)
-	default:
-		s.code = 0
 	}
 }
 
@@ -294,6 +295,7 @@ func (s *shell) run(ctx context.Context, words []string) error {
 	}
 	if (c.local == nil || words[0] == "version") && s.zk != nil && s.zk.State() > client.Connected {
 		s.print("Not connected\n")
+		s.code = exitFailed
 		return nil
 	}
 	a, err := parseArguments(c, words[0], words[1:])

@@ -49,6 +49,11 @@ func lifeOfPackage(t *testing.T, format, install, remove, keptConfig string) *ma
 	broker.stop()
 	zookeeper.stop()
 
+	// A disk that is not mounted does not begin a new cluster.
+	m.sh("mv /var/lib/gregor/data /var/lib/unmounted")
+	m.startUnit("gregor").await("mount the disk")
+	m.sh("test ! -e /var/lib/gregor/data; mv /var/lib/unmounted /var/lib/gregor/data")
+
 	// The first node of a new cluster is not ready, and says why.
 	m.sh("cat /usr/lib/gregor/config/kraft/server1.properties >>/etc/gregor/server.properties")
 	m.startUnit("gregor").expect("STATUS=starting: .*waiting for the other voters").stop()
