@@ -25,7 +25,7 @@ type formerCluster struct {
 }
 
 // refuseNewCluster returns an error if this node has served a cluster, and is about to begin or
-// join another one. An empty node may join its former cluster, as after the replacement of a disk.
+// join another one. An empty broker may join its former cluster if its disk is confirmed as new.
 func (n *Node) refuseNewCluster() error {
 	former, err := n.formerClusterID()
 	if err != nil || former == "" {
@@ -35,7 +35,7 @@ func (n *Node) refuseNewCluster() error {
 	// With cluster.id, a new cluster gets the id of the former one.
 	isFounder := (plan.Alone || plan.Standalone) && !vfs.Exists(n.disk, filepath.Join(v.MetadataDir(), logfile.MetadataTopicDir))
 	if n.ClusterID() == former && !isFounder {
-		return nil
+		return n.member.ID().CheckMounted()
 	}
 	return fmt.Errorf("this node has been part of cluster %s, but that cluster's data is not in %s; mount the disk, or correct log.dirs "+
 		"and the addresses of the controllers or of ZooKeeper; to go on in another cluster, without the former topics, delete %s",

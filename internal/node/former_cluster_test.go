@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gregor/internal/config"
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -55,11 +56,16 @@ func TestANodeWhoseOnlyDiskIsNotMountedBeginsNoNewCluster(t *testing.T) {
 	p.wantRefusal(kit.MustGet(p.serve(t.TempDir())))
 }
 
-func TestABrokerWithANewDiskJoinsItsFormerCluster(t *testing.T) {
+func TestAnEmptyBrokerJoinsItsFormerClusterOnlyIfItsDiskIsConfirmedAsNew(t *testing.T) {
 	t.Parallel()
 	p, z := packagedNode{t, filepath.Join(t.TempDir(), "gregor-cluster.json")}, startZooKeeper(t)
 	former := kit.MustGet(p.serve(t.TempDir(), z.connect()))
-	if id, err := p.serve(t.TempDir(), z.connect()); id != former {
+	empty := t.TempDir()
+	if _, err := p.serve(empty, z.connect()); err == nil || !strings.Contains(err.Error(), "mount its disk") {
+		t.Errorf("got %v, want a refusal that asks for the disk", err)
+	}
+	kit.Must(t, os.WriteFile(filepath.Join(empty, logfile.NewDiskFile), nil, 0o644))
+	if id, err := p.serve(empty, z.connect()); id != former {
 		t.Errorf("got cluster %q (%v), want %q", id, err, former)
 	}
 }

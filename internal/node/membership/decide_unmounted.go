@@ -41,6 +41,16 @@ func (id Identity) UnmountedDirs() map[string]error {
 	return reasons
 }
 
+// CheckMounted returns an error if all directories of a broker are empty, and none is confirmed as
+// new. The caller must know from elsewhere that the broker has run on this machine.
+func (id Identity) CheckMounted() error {
+	disks := id.facts.Disks
+	if !disks[0].ForLogs || disks.first(func(d *Directory) bool { return !d.isEmpty() || d.ConfirmedNew }) != nil {
+		return nil
+	}
+	return unmounted(&disks[0]).err()
+}
+
 // neededDiskUnmounted is a startup check for the directories without which the node cannot run.
 func neededDiskUnmounted(s *situation) *Finding {
 	if s.Disks.mayBeUnmounted(s.own) {
