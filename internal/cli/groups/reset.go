@@ -158,9 +158,14 @@ func (c *groupsClient) committed(ctx context.Context, group string) (map[ident.T
 	if err != nil {
 		return nil, err
 	}
+	// A partition whose offset cannot be read must not count as one without an offset, which a reset
+	// would move to the end of the log.
+	if err := responses.Error(); err != nil {
+		return nil, err
+	}
 	offsets := map[ident.TopicPartition]int64{}
 	responses.Each(func(o kadm.OffsetResponse) {
-		if o.Err == nil && o.At >= 0 {
+		if o.At >= 0 {
 			offsets[ident.TopicPartition{Topic: o.Topic, Partition: o.Partition}] = o.At
 		}
 	})
