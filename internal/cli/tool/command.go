@@ -122,7 +122,7 @@ func (c Command) Exec(ctx context.Context, args []string, io IO) int {
 	if execute := f.Lookup("execute"); execute != nil && execute.Seen() {
 		io.AnnounceOrigin()
 	}
-	err = action(ctx, io)
+	err = cmp.Or(action(ctx, io), failureOf(io.Out))
 	code := Report(err, f, io)
 	// The command may have failed because the user has forgotten which cluster it goes to.
 	if code == 1 && !errors.As(err, new(*UsageError)) {

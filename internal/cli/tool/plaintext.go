@@ -2,10 +2,12 @@ package tool
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"sync"
+	"syscall"
 	"unicode"
 	"unicode/utf8"
 )
@@ -24,6 +26,7 @@ type plainWriter struct {
 	// held is the end of the last write, if only the next one shows what it is. A buffered writer
 	// may split a character, or a carriage return from its line feed.
 	held []byte
+	err  error // err is the error of the latest write that has failed.
 }
 
 func (w *plainWriter) Write(b []byte) (int, error) {
@@ -36,6 +39,7 @@ func (w *plainWriter) Write(b []byte) (int, error) {
 	end := completeBytes(text)
 	w.held = bytes.Clone(text[end:])
 	if _, err := w.out.Write(escape(text[:end], true)); err != nil {
+		w.err = err
 		return 0, err
 	}
 	return len(b), nil
@@ -96,6 +100,21 @@ func AsIs(w io.Writer) io.Writer {
 		return p.out
 	}
 	return w
+}
+
+// failureOf returns an error if a write to w, a writer from Escaping, has failed. A reader that has
+// had enough, such as head, is no failure.
+func failureOf(w io.Writer) error {
+	p, ok := w.(*plainWriter)
+	if !ok {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.err == nil || errors.Is(p.err, syscall.EPIPE) {
+		return nil
+	}
+	return fmt.Errorf("cannot write the output: %w", p.err)
 }
 
 // fileOf returns the file behind a reader or writer.
