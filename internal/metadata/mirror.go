@@ -1,6 +1,7 @@
 package metadata
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -11,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gregor/internal/base/pattern"
+	"gregor/internal/base/selection"
 	"gregor/internal/config"
 )
 
@@ -43,7 +44,7 @@ type Mirror struct {
 	Source string `json:"source"`
 	// SourceID is the source's cluster id. Another cluster at the same address is not followed.
 	SourceID string `json:"sourceClusterId"`
-	// Topics and Groups are regular expressions for whole names. Groups is "" for no groups.
+	// Topics and Groups are the texts of selections; see package selection.
 	Topics string `json:"topicPattern"`
 	Groups string `json:"groupPattern"`
 	// Rate limits the bytes per second that each broker fetches. It is 0 for no limit.
@@ -145,7 +146,8 @@ func ParseMirror(name string, settings map[string]string) (*Mirror, error) {
 	m.Source = settings[m.Key("source")]
 	m.SourceID = settings[m.Key("cluster.id")]
 	m.Topics = settings[m.Key("topics")]
-	m.Groups = settings[m.Key("groups")]
+	// A mirror that was stored without a word about groups must not leave them behind either.
+	m.Groups = cmp.Or(settings[m.Key("groups")], selection.All)
 	var client strings.Builder
 	for part := 0; settings[m.clientKey(part)] != ""; part++ {
 		client.WriteString(settings[m.clientKey(part)])
@@ -166,10 +168,10 @@ func (m *Mirror) Check() error {
 	if err := CheckMirrorName(m.Name); err != nil {
 		return err
 	}
-	if _, err := pattern.Parse(m.Topics); err != nil {
+	if _, err := selection.Parse(m.Topics); err != nil {
 		return fmt.Errorf("the expression for the topics is not valid: %w", err)
 	}
-	if _, err := pattern.Parse(m.Groups); err != nil {
+	if _, err := selection.Parse(m.Groups); err != nil {
 		return fmt.Errorf("the expression for the groups is not valid: %w", err)
 	}
 	client := m.encodedClient()

@@ -9,6 +9,7 @@ import (
 
 	"gregor/internal/admin/spec"
 	"gregor/internal/backup/archive"
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata/backupwire"
 	"gregor/internal/protocol/ident"
@@ -40,9 +41,9 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 		case m.Kind == spec.Secret && m.Topic == "": // See addSecrets.
 		case m.Kind == spec.Secret:
 			g.Missing = append(g.Missing, fmt.Sprintf("The backup lacks secret or unknown settings: %s.", m.Reason))
-		case m.Topic != "" && r.matches(m.Topic):
+		case m.Topic != "" && r.selected.Matches(m.Topic):
 			// A restore without them could apply a retention that deletes the records.
-			return nil, nil, fmt.Errorf("%s cannot be read: %s. Correct that, or leave the topic out with --topics", m.What, m.Reason)
+			return nil, nil, fmt.Errorf("%s cannot be read: %s. Correct that, or leave the topic out with --exclude", m.What, m.Reason)
 		case m.Topic != "":
 			r.lacksSchemas = true
 		default:
@@ -66,9 +67,12 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 		g.SetInherited(saved, reading.Inherited[name])
 		g.Topics = append(g.Topics, saved)
 	}
-	if r.Topics != "" && spoiled == nil && !slices.ContainsFunc(g.Topics, func(t *archive.Topic) bool { return r.matches(t.Name) }) {
-		return nil, nil, fmt.Errorf("no topic matches %q, so nothing was saved. The expression must match a whole name; "+
-			"separate several names with |", r.Topics)
+	var names []string
+	for _, t := range g.Topics {
+		names = append(names, t.Name)
+	}
+	if err := selection.NoMatch("topic", r.selected.Unmatched(names)); err != nil && spoiled == nil {
+		return nil, nil, fmt.Errorf("nothing was saved, because %w", err)
 	}
 	if slices.ContainsFunc(reading.Missing, func(m spec.Missing) bool { return m.Part == spec.Users }) {
 		// The permission that lists the users also lists all groups.

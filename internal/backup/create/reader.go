@@ -90,7 +90,7 @@ func (r *reader) take(p *piece, fetched []byte, end int64) (sizeBytes int, _ err
 		}
 		if errors.Is(err, record.ErrOldMagic) {
 			return 0, fmt.Errorf("it has records of Kafka 0.10 or older at offset %d, which cannot be saved. "+
-				"Wait until retention has removed them, or leave the topic out with --topics", p.To)
+				"Wait until retention has removed them, or leave the topic out with --exclude", p.To)
 		}
 		if err == nil {
 			err = b.CheckCRC()

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gregor/internal/backup/archive"
-	"gregor/internal/base/pattern"
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata/backupwire"
 	"gregor/internal/protocol/request"
@@ -29,7 +29,7 @@ const (
 type Options struct {
 	Client  admin.Client
 	Archive *archive.Archive
-	// Topics is an expression that selects topics by their whole names. "" selects all.
+	// Topics is the text of a [selection.Selection]. "" selects all topics.
 	Topics string
 	// SeesAllTopics is set if the caller knows that no ACL hides a topic from the user.
 	SeesAllTopics bool
@@ -42,7 +42,7 @@ type Options struct {
 // run is the state of [Run].
 type run struct {
 	Options
-	matches      func(topic string) bool
+	selected     selection.Selection
 	cluster      string // see [archive.ClusterWord]
 	schemasTopic string
 	// earlier has each log as it is in the newest generation that has it, or in the last round.
@@ -120,7 +120,7 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 
 // prepare learns what stays the same in all rounds.
 func (r *run) prepare(ctx context.Context) (err error) {
-	r.matches, err = pattern.Selector(r.Topics)
+	r.selected, err = selection.Parse(r.Topics)
 	if err != nil {
 		return err
 	}
@@ -212,8 +212,8 @@ func (r *run) round(ctx context.Context, s *stock) (g *archive.Generation, f fla
 		if result.HasGaps {
 			compacted = append(compacted, log)
 		}
-		if result.IsDenied && r.matches(log.Topic) {
-			return nil, f, fmt.Errorf("the user needs Read on topic %s. Grant that, or leave the topic out with --topics", log.Topic)
+		if result.IsDenied && r.selected.Matches(log.Topic) {
+			return nil, f, fmt.Errorf("the user needs Read on topic %s. Grant that, or leave the topic out with --exclude", log.Topic)
 		}
 		r.lacksSchemas = r.lacksSchemas || result.IsDenied
 		if result.Spoiled != "" {
@@ -243,7 +243,7 @@ func (r *run) round(ctx context.Context, s *stock) (g *archive.Generation, f fla
 // schemas.
 func (r *run) selects(topic string) bool {
 	_, isRestoring := slices.BinarySearch(r.restoring, topic)
-	return !isRestoring && (r.matches(topic) || topic == r.schemasTopic && !r.lacksSchemas)
+	return !isRestoring && (r.selected.Matches(topic) || topic == r.schemasTopic && !r.lacksSchemas)
 }
 
 // recently is how long before a cut a batch shows that its producer may be at work.

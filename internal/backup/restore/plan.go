@@ -8,7 +8,7 @@ import (
 
 	"gregor/internal/admin/spec"
 	"gregor/internal/backup/archive"
-	"gregor/internal/base/pattern"
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/metadata/backupwire"
@@ -98,7 +98,7 @@ func (p *Plan) obstacle(format string, args ...any) {
 
 // Prepare returns the plan of a restore. It changes nothing.
 func Prepare(ctx context.Context, o Options) (*Plan, error) {
-	matches, err := pattern.Selector(o.Topics)
+	selected, err := selection.Parse(o.Topics)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 	}
 	cluster.schemasTopic, cluster.auditTopic = o.Client.OwnTopics(ctx)
 	p := &Plan{o: o, Topics: []*Topic{}, Notes: []string{}, Obstacles: []string{}}
-	if p.generation, err = p.choose(ctx, cluster, matches); err != nil {
+	if p.generation, err = p.choose(ctx, cluster, selected.Matches); err != nil {
 		return nil, err
 	}
 	if err := o.Archive.CheckKey(p.generation); err != nil {
@@ -119,7 +119,7 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 	if err := p.planSchemas(ctx, cluster); err != nil {
 		return nil, err
 	}
-	if err := p.planTopics(cluster, matches); err != nil {
+	if err := p.planTopics(cluster, selected); err != nil {
 		return nil, err
 	}
 	for _, step := range []func(context.Context, *targetCluster) error{p.planPieces, p.planSettings, p.planGroups, p.planDescription} {
@@ -131,8 +131,15 @@ func Prepare(ctx context.Context, o Options) (*Plan, error) {
 }
 
 // planTopics adds the selected topics, except that of the schemas.
-func (p *Plan) planTopics(target *targetCluster, matches func(string) bool) error {
-	selected := selectedIn(p.generation, matches)
+func (p *Plan) planTopics(target *targetCluster, wanted selection.Selection) error {
+	var names []string
+	for _, t := range p.generation.Topics {
+		names = append(names, t.Name)
+	}
+	if err := selection.NoMatch("topic of this generation", wanted.Unmatched(names)); err != nil {
+		p.obstacle("The selection cannot be restored: %v.", err)
+	}
+	selected := selectedIn(p.generation, wanted.Matches)
 	if p.o.As != "" && len(selected) != 1 {
 		return fmt.Errorf("--as needs exactly one topic, but --topics selects %d", len(selected))
 	}
@@ -142,7 +149,7 @@ func (p *Plan) planTopics(target *targetCluster, matches func(string) bool) erro
 	var taken []string
 	for _, saved := range selected {
 		t := p.newTopic(saved, target)
-		if t.Name == target.auditTopic && p.o.Topics == "" {
+		if t.Name == target.auditTopic && len(wanted.Entries()) == 0 {
 			p.note("Topic %s is left out, because the cluster writes its own audit log there. Restore it with --topics and --as.", t.Name)
 			continue
 		}

@@ -11,7 +11,6 @@ import (
 
 	"gregor/internal/admin/balance/connect"
 	"gregor/internal/backup/archive"
-	"gregor/internal/base/pattern"
 	"gregor/internal/base/userfile"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/screen"
@@ -130,21 +129,15 @@ func (o *options) openStore() (storage setup.Storage, err error) {
 	return storage, nil
 }
 
-// newTopics declares --topics.
+// newTopics declares --topics and --exclude.
 func newTopics(f *tool.Flags, help string) *tool.Flag {
-	return f.String("topics", "regex", help+" The expression must match a whole name. The schemas always come along.")
+	return f.Topics(help + " The schemas always come along.")
 }
 
-// expressionOf returns the value of --topics, or "" for all topics.
+// expressionOf returns the text of the selection, or "" for all topics.
 func expressionOf(topics *tool.Flag) (string, error) {
-	// An empty variable in a script must not select all topics.
-	if topics.Seen() && topics.Value() == "" {
-		return "", tool.Usagef("The expression of --topics is empty, so nothing was done")
-	}
-	if _, err := pattern.Selector(topics.Value()); err != nil {
-		return "", tool.Usagef("The expression of --topics is not valid: %v", err)
-	}
-	return topics.Value(), nil
+	selected, err := topics.Selection()
+	return selected.String(), err
 }
 
 // timeOf returns the value of --at, or the zero time.

@@ -4,12 +4,14 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/report"
 	"gregor/internal/admin/balance/run"
+	"gregor/internal/base/lists"
+	"gregor/internal/base/selection"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/request"
 )
 
 // Command returns the command `gregor balance`.
@@ -34,11 +36,15 @@ func buildBalance(f *tool.Flags) tool.Action {
 	}
 	o := newOptions(f,
 		"Stop the moves that this command has started, wherever it ran, and remove their throttles. Other reassignments go on.")
-	topics := f.String("topic", "name,...", "Move only the partitions of these topics. May be given several times.").Repeatable()
+	topics := f.Topics("Move only the partitions of these topics.")
 	factor := f.Int("replication-factor", "replicas",
-		"Change the replication factor of the topics of --topic to this number, and move nothing else.")
+		"Change the replication factor of the topics of --topics to this number, and move nothing else.")
 	return func(ctx context.Context, io tool.IO) error {
 		settings, err := o.runOptions()
+		if err != nil {
+			return err
+		}
+		selected, err := topics.Selection()
 		if err != nil {
 			return err
 		}
@@ -51,11 +57,14 @@ func buildBalance(f *tool.Flags) tool.Action {
 			return err
 		}
 		defer s.close()
-		switch {
-		case o.cancel.Seen():
+		if o.cancel.Seen() {
 			result, err := run.Cancel(ctx, s.cluster, s.say)
 			return s.endCancel(ctx, result, err)
-		case o.execute.Seen():
+		}
+		if goal.Topics, err = namesOf(ctx, s.cluster, selected); err != nil {
+			return interruptedOr(ctx, err, nothingChanged)
+		}
+		if o.execute.Seen() {
 			result, err := run.Execute(ctx, s.cluster, goal, s.watched(func(cluster *plan.Cluster, p *plan.Plan) {
 				s.showPlan(cluster, p, goal)
 				s.say("")
@@ -68,17 +77,6 @@ func buildBalance(f *tool.Flags) tool.Action {
 
 func goalOf(topics, factor *tool.Flag) (plan.Goal, error) {
 	goal := plan.Goal{Even: !factor.Seen(), ReplicationFactor: factor.Int()}
-	for _, list := range topics.Values() {
-		for name := range strings.SplitSeq(list, ",") {
-			name = strings.TrimSpace(name)
-			if name == "" {
-				return goal, tool.Usagef("Option topic is %q, but must name topics", list)
-			}
-			goal.Topics = append(goal.Topics, name)
-		}
-	}
-	slices.Sort(goal.Topics)
-	goal.Topics = slices.Compact(goal.Topics)
 	if !factor.Seen() {
 		return goal, nil
 	}
@@ -89,6 +87,28 @@ func goalOf(topics, factor *tool.Flag) (plan.Goal, error) {
 		return goal, tool.Usagef("Option replication-factor needs --topic, with the topics to change")
 	}
 	return goal, nil
+}
+
+// namesOf returns the sorted names of the selected topics, or nil if the user has not selected any.
+// Plain names are left to the plan, which says what is wrong with one.
+func namesOf(ctx context.Context, cluster run.Client, selected selection.Selection) ([]string, error) {
+	names := selected.Names()
+	if !slices.Equal(names, selected.List()) {
+		resp, err := request.AllMetadata(ctx, cluster(-1))
+		if err != nil {
+			return nil, err
+		}
+		names = nil
+		for _, t := range resp.Topics {
+			if t.Topic != nil {
+				names = append(names, *t.Topic)
+			}
+		}
+		if err := selection.NoMatch("topic", selected.Unmatched(names)); err != nil {
+			return nil, err
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(lists.Filter(names, selected.Matches)))), nil
 }
 
 func previewBalance(ctx context.Context, s *session, goal plan.Goal) error {

@@ -19,7 +19,7 @@ func TestBadOptionsAreRefusedBeforeConnecting(t *testing.T) {
 		"balance --replication-factor 3":               "needs --topic",
 		"balance --topic a --replication-factor 0":     "from 1",
 		"balance --topic a --replication-factor 40000": "from 1",
-		"balance --topic= --execute":                   "must name topics",
+		"balance --topic= --execute":                   "is empty",
 		"balance --topic a b --execute":                `"b" belongs to no option`,
 		"balance --execute --dry-run":                  "not a recognized option",
 		"decommission --execute":                       "Missing required option(s) [id]",

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gregor/internal/base/pattern"
+	"gregor/internal/base/selection"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config"
 	"gregor/internal/tiered/admin"
@@ -36,24 +36,33 @@ func OpenStore(ctx context.Context, storage setup.Storage, streams tool.IO) (*St
 // List is gregor tiered generations.
 func (s *Store) List(ctx context.Context) error { return s.session.generations(ctx) }
 
-// Restore is gregor tiered restore, for the topics that an expression selects.
+// Restore is gregor tiered restore, for the topics of a selection.
 func (s *Store) Restore(ctx context.Context, cluster admin.Client, topics string, o restore.Options, execute bool) error {
-	matches, err := pattern.Selector(topics)
+	selected, err := selection.Parse(topics)
 	if err != nil {
 		return err
 	}
 	if err := checkStaysTiered(o); err != nil {
 		return err
 	}
-	for _, t := range s.saved.Topics {
-		if topics != "" && t.Tiered && matches(t.Name) && !slices.Contains(o.Topics, t.Name) {
-			o.Topics = append(o.Topics, t.Name)
+	o.Topics = selected.List()
+	// As in any backup, an expression also selects deleted topics, but only tiered ones.
+	if len(selected.Entries()) > 0 {
+		o.Topics = nil
+		for _, t := range s.saved.Topics {
+			if t.Tiered && selected.Matches(t.Name) {
+				o.Topics = append(o.Topics, t.Name)
+			}
 		}
+		unmatched := selected.Unmatched(o.Topics)
+		if len(o.Topics) == 0 {
+			unmatched = selected.Entries()
+		}
+		if err := selection.NoMatch("tiered topic in the store", unmatched); err != nil {
+			return err
+		}
+		o.Topics = slices.Compact(slices.Sorted(slices.Values(o.Topics)))
 	}
-	if topics != "" && len(o.Topics) == 0 {
-		return tool.Usagef("no tiered topic in the store matches %q; the expression must match a whole name", topics)
-	}
-	slices.Sort(o.Topics)
 	s.session.cluster = cluster
 	return s.session.restore(ctx, o, execute)
 }

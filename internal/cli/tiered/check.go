@@ -23,7 +23,7 @@ func buildCheck(f *tool.Flags) tool.Action {
 		"gregor tiered check --bootstrap-server localhost:9092 --delete-orphans --execute",
 	}
 	o := newOptions(f, "With --delete-orphans: delete them.")
-	topics := f.String("topic", "name,...", "Check only these topics. May be given several times.").Repeatable()
+	topics := f.Topics("Check only these topics.")
 	verify := f.Switch("verify", "Download every segment, and check its bytes.")
 	deletes := f.Switch("delete-orphans", "Show which orphans can be deleted, and delete them with --execute.")
 	minAge := f.String("older-than", "time",
@@ -36,7 +36,7 @@ func buildCheck(f *tool.Flags) tool.Action {
 	return func(ctx context.Context, io tool.IO) error {
 		settings := check.Options{Verify: verify.Seen(), UnknownTopics: unknown.Seen(), EarlierGenerations: earlier.Seen()}
 		var err error
-		settings.Topics, err = namesIn(topics)
+		settings.Topics, err = topics.Selection()
 		if err != nil {
 			return err
 		}

@@ -36,9 +36,8 @@ func buildRestore(f *tool.Flags) tool.Action {
 	o := newOptions(f,
 		"Restore, and return when clients can use the topics. After Ctrl-C or a crash, run the same command again to finish.")
 	flags := restoreFlags{
-		topics: f.String("topic", "name,...",
-			"Restore only these topics. This also restores a deleted topic whose segments are still in the store. If several "+
-				"topics had the same name, give the topic id. May be given several times.").Repeatable(),
+		topics: f.Topics("Restore only these topics. A name also restores a deleted topic whose segments are still in the store. " +
+			"If several topics had the same name, give the topic id."),
 		at: f.String("at", "time",
 			"Go back to the backup of this time, such as 2026-05-17T09:30:00Z: its topics, settings and offsets. Each "+
 				"partition gets the records that it had then, and the later segments that continue them. gregor tiered "+
@@ -99,10 +98,11 @@ func (f restoreFlags) options() (restore.Options, error) {
 			return o, tool.Usagef("Option at must be latest, or a time. %v", err)
 		}
 	}
-	o.Topics, err = namesIn(f.topics)
+	selected, err := f.topics.Selection()
 	if err != nil {
 		return o, err
 	}
+	o.Topics = selected.List()
 	o.Replicas, o.Settings, err = Overrides(f.replicas, f.set)
 	if err == nil {
 		err = checkStaysTiered(o)

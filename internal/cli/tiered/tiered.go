@@ -201,19 +201,3 @@ func place(store, prefix string) string {
 	}
 	return fmt.Sprintf("%s, prefix %s", store, prefix)
 }
-
-// namesIn returns the topic names given with flag. The flag may be repeated, and each value may be
-// a comma-separated list.
-func namesIn(flag *tool.Flag) ([]string, error) {
-	var names []string
-	for _, list := range flag.Values() {
-		for name := range strings.SplitSeq(list, ",") {
-			name = strings.TrimSpace(name)
-			if name == "" {
-				return nil, tool.Usagef("Option %s is %q, but must name topics", flag.Name(), list)
-			}
-			names = append(names, name)
-		}
-	}
-	return names, nil
-}

@@ -57,6 +57,7 @@ type Flag struct {
 	fallback    string
 	choices     []string
 	subcommands []string // nil if all subcommands use the option
+	exclusions  *Flag    // for an option that selects topics or groups
 
 	count  int
 	values []string

@@ -11,13 +11,13 @@ import (
 )
 
 func buildEmpty(f *tool.Flags) tool.Action {
-	f.About = "Removes all deleted topics for good, or those of one name, with their remote segments and the positions of their groups.\n" +
+	f.About = "Removes all deleted topics for good, or the selected ones, with their remote segments and the positions of their groups.\n" +
 		"Without --execute it only lists them."
 	f.Examples = []string{
 		"gregor trash empty --bootstrap-server localhost:9092",
 		"gregor trash empty orders --bootstrap-server localhost:9092 --execute",
 	}
-	o := newOptions(f)
+	o := newSelectingOptions(f)
 	execute := f.Switch("execute", "Remove the topics.")
 	return func(ctx context.Context, streams tool.IO) error {
 		return o.run(ctx, streams, func(s *session) error { return s.empty(ctx, execute.Seen()) })

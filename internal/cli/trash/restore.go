@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/base/words"
 	"gregor/internal/cli/tool"
+	"gregor/internal/metadata"
 	"gregor/internal/metadata/trash"
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/request"
@@ -37,6 +38,9 @@ func buildRestore(f *tool.Flags) tool.Action {
 	return func(ctx context.Context, streams tool.IO) error {
 		if len(f.Rest) == 0 && !o.id.Seen() {
 			return tool.Usagef("Name the topic to restore. gregor trash list shows the deleted topics")
+		}
+		if len(f.Rest) > 0 && metadata.ValidateTopicName(f.Rest[0]) != nil {
+			return tool.Usagef("%q is not the name of a topic. Restore one topic at a time", tool.HideSecret(f.Rest[0]))
 		}
 		if as.Seen() && as.Value() == "" {
 			return tool.Usagef("Option as is empty, but must be the name of a topic")

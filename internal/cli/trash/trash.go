@@ -6,8 +6,10 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
@@ -36,6 +38,7 @@ type options struct {
 	flags      *tool.Flags
 	connection *client.Connection
 	id         *tool.Flag
+	exclude    *tool.Flag
 }
 
 func newOptions(f *tool.Flags) *options {
@@ -48,6 +51,31 @@ func newOptions(f *tool.Flags) *options {
 	return o
 }
 
+// newSelectingOptions is like newOptions, for a subcommand that takes any number of topics.
+func newSelectingOptions(f *tool.Flags) *options {
+	o := newOptions(f)
+	o.exclude = f.Exclusions()
+	f.Arguments = "[TOPIC,...]"
+	return o
+}
+
+// selection reads the topics of the command line.
+func (o *options) selection() (selection.Selection, error) {
+	if len(o.flags.Rest) > 1 {
+		return selection.Selection{}, tool.Usagef("%q is one word too many, so nothing was done. Put a list or an expression in quotes",
+			tool.HideSecret(o.flags.Rest[1]))
+	}
+	var excluded []string
+	if o.exclude != nil {
+		excluded = o.exclude.Values()
+	}
+	selected, err := selection.FromOptions(o.flags.Rest, excluded)
+	if err != nil {
+		return selected, tool.Usagef("The selection of topics cannot be used, so nothing was done: %v", err)
+	}
+	return selected, nil
+}
+
 // session holds the connection and the output of one invocation of a subcommand.
 type session struct {
 	cluster kmsg.Requestor
@@ -58,8 +86,9 @@ type session struct {
 
 // run connects to the cluster, reads the trash, and calls do.
 func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) error) error {
-	if len(o.flags.Rest) > 1 {
-		return tool.Usagef("%q is one word too many, so nothing was done. Name one topic at a time", tool.HideSecret(o.flags.Rest[1]))
+	selected, err := o.selection()
+	if err != nil {
+		return err
 	}
 	s := &session{text: streams.Out, json: io.Discard}
 	if streams.JSONOnly {
@@ -76,13 +105,17 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 		return tool.OrInterrupted(ctx, err)
 	}
 	s.topics = slices.DeleteFunc(all, func(t trash.Topic) bool {
-		return len(o.flags.Rest) > 0 && t.Name != o.flags.Rest[0] || o.id.Seen() && t.ID.String() != o.id.Value()
+		return !selected.Matches(t.Name) || o.id.Seen() && t.ID.String() != o.id.Value()
 	})
-	if len(s.topics) == 0 && (len(o.flags.Rest) > 0 || o.id.Seen()) {
+	var names []string
+	for _, t := range s.topics {
+		names = append(names, t.Name)
+	}
+	if unmatched := selected.Unmatched(names); len(unmatched) > 0 || len(names) == 0 && o.id.Seen() {
 		return fmt.Errorf(
 			"the trash has no %s. It keeps a deleted topic for %s, unless a disk needs the space. "+
 				"With the default of 0 the trash is off; gregor trash list shows what it has",
-			o.wanted(), metadata.TrashRetentionKey)
+			o.wanted(unmatched), metadata.TrashRetentionKey)
 	}
 	if err := do(s); err != nil {
 		return tool.OrInterrupted(ctx, err)
@@ -90,11 +123,11 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	return nil
 }
 
-// wanted returns the topic name and id from the command line, formatted for a message.
-func (o *options) wanted() string {
+// wanted returns the topics and the id from the command line, formatted for a message.
+func (o *options) wanted(unmatched []string) string {
 	text := "topic"
-	if len(o.flags.Rest) > 0 {
-		text += " " + strconv.Quote(tool.HideSecret(o.flags.Rest[0]))
+	if len(unmatched) > 0 {
+		text += " " + strconv.Quote(tool.HideSecret(strings.Join(unmatched, ", ")))
 	}
 	if o.id.Seen() {
 		text += " with the id " + strconv.Quote(o.id.Value())
@@ -105,10 +138,10 @@ func (o *options) wanted() string {
 func (s *session) say(format string, args ...any) { fmt.Fprintf(s.text, format+"\n", args...) }
 
 func buildList(f *tool.Flags) tool.Action {
-	f.About = "Lists the deleted topics that can be restored, or those of one name. Brokers keep them for " +
+	f.About = "Lists the deleted topics that can be restored, or the selected ones. Brokers keep them for " +
 		metadata.TrashRetentionKey + "."
 	f.Examples = []string{"gregor trash list --bootstrap-server localhost:9092"}
-	o := newOptions(f)
+	o := newSelectingOptions(f)
 	return func(ctx context.Context, streams tool.IO) error {
 		return o.run(ctx, streams, func(s *session) error {
 			if !streams.JSONOnly {

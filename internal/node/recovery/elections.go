@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/base/tagged"
 	"gregor/internal/base/words"
 	"gregor/internal/protocol/ident"
@@ -29,7 +30,7 @@ type Ask func(ctx context.Context, addr string, req kmsg.Request) (kmsg.Response
 type ElectionOptions struct {
 	Bootstrap []string // broker addresses; the first broker that responds is used
 	Ask       Ask
-	Topic     string // "" selects all topics
+	Topic     string // the text of a [selection.Selection]; "" selects all topics
 	Partition *int32 // nil selects all partitions
 }
 
@@ -162,13 +163,17 @@ func (o ElectionOptions) metadata(ctx context.Context) (via string, cluster *kms
 }
 
 func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions []*leaderless, err error) {
-	matched := 0
+	selected, err := selection.Parse(o.Topic)
+	if err != nil {
+		return nil, err
+	}
+	var matched []string // the topic of each selected partition
 	for _, t := range cluster.Topics {
 		for _, p := range t.Partitions {
-			if t.Topic == nil || o.Topic != "" && o.Topic != *t.Topic || o.Partition != nil && *o.Partition != p.Partition {
+			if t.Topic == nil || !selected.Matches(*t.Topic) || o.Partition != nil && *o.Partition != p.Partition {
 				continue
 			}
-			matched++
+			matched = append(matched, *t.Topic)
 			if p.Leader >= 0 {
 				continue
 			}
@@ -179,13 +184,13 @@ func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions 
 			partitions = append(partitions, l)
 		}
 	}
-	switch {
-	case matched == 0 && o.Partition != nil:
+	switch unmatched := selected.Unmatched(matched); {
+	case len(matched) == 0 && o.Partition != nil:
 		return nil, fmt.Errorf("there is no partition %s-%d, or this user may not describe it", o.Topic, *o.Partition)
-	case matched == 0 && o.Topic != "":
-		return nil, fmt.Errorf("there is no topic %s, or this user may not describe it", o.Topic)
+	case len(unmatched) > 0:
+		return nil, fmt.Errorf("there is no topic %s, or this user may not describe it", strings.Join(unmatched, ", "))
 	case len(partitions) == 0:
-		return nil, fmt.Errorf("%w: no partition is without a leader (%d checked)", ErrNotNeeded, matched)
+		return nil, fmt.Errorf("%w: no partition is without a leader (%d checked)", ErrNotNeeded, len(matched))
 	}
 	slices.SortFunc(partitions, func(a, b *leaderless) int { return a.Compare(b.TopicPartition) })
 	return partitions, nil

@@ -5,9 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/storage/objstore"
 	"gregor/internal/tiered"
@@ -27,8 +30,8 @@ const segmentsAtOnce = 8
 
 // Options select the topics to check, and the orphaned segments that may be deleted.
 type Options struct {
-	Topics []string // topics to check; empty means all
-	Verify bool     // download all objects and verify their content
+	Topics selection.Selection
+	Verify bool // download all objects and verify their content
 
 	MinAge time.Duration
 	// UnknownTopics permits deleting the objects of topics that neither exist nor are recorded as
@@ -94,7 +97,7 @@ func (c *Check) note(format string, args ...any) {
 }
 
 func (c *Check) covers(topic string) bool {
-	return len(c.o.Topics) == 0 || slices.Contains(c.o.Topics, topic)
+	return c.o.Topics.Matches(topic)
 }
 
 func (c *Check) readCatalog(ctx context.Context) (err error) {
@@ -154,7 +157,7 @@ func (c *Check) readCatalogAgain(ctx context.Context) error {
 		c.note("The cluster may have forgotten segments: %v.", c.catalog.Incomplete)
 	}
 	// A topic that is created during the check must not look unknown, so the topics are read last.
-	names := slices.Clone(c.o.Topics)
+	names := c.o.Topics.Names()
 	for _, p := range c.partitions() {
 		names = append(names, p.Topic)
 	}
@@ -173,12 +176,15 @@ func (c *Check) readCatalogAgain(ctx context.Context) error {
 // checkTopicNames rejects unknown topic names, so that a misspelled topic is not reported as
 // healthy.
 func (c *Check) checkTopicNames(context.Context) error {
-	for _, name := range c.o.Topics {
-		inStore := slices.ContainsFunc(c.listed.Segments, func(s *inventory.Stored) bool { return s.Partition.Topic == name })
-		inCatalog := slices.ContainsFunc(c.partitions(), func(p tiered.Partition) bool { return p.Topic == name })
-		if c.cluster.Topics[name] == nil && !inStore && !inCatalog {
-			return fmt.Errorf("neither the cluster nor the store has a topic %s", name)
-		}
+	names := slices.Collect(maps.Keys(c.cluster.Topics))
+	for _, stored := range c.listed.Segments {
+		names = append(names, stored.Partition.Topic)
+	}
+	for _, p := range c.partitions() {
+		names = append(names, p.Topic)
+	}
+	if unmatched := c.o.Topics.Unmatched(slices.Compact(names)); len(unmatched) > 0 {
+		return fmt.Errorf("neither the cluster nor the store has a topic %s", strings.Join(unmatched, ", "))
 	}
 	return nil
 }

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"gregor/internal/base/lists"
+	"gregor/internal/base/selection"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
@@ -94,14 +96,26 @@ func (c *candidate) lastSeen() time.Time {
 }
 
 // choose divides the candidates into topics to restore and topics to skip. The third result lists
-// the entries of o.Topics that match no candidate.
+// the entries of o.Topics that match no candidate. An expression brings no deleted topic back.
 func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate, skipped []Skipped, unknown []string) {
+	selected, err := selection.Parse(strings.Join(o.Topics, ","))
+	if err != nil {
+		return nil, nil, o.Topics
+	}
+	named := selected.Names()
+	isNamed := func(c *candidate) bool {
+		return slices.Contains(named, c.name) || slices.Contains(named, c.id.String())
+	}
 	byName := map[string][]*candidate{}
-	known := map[string]bool{}
+	var known []string
 	for _, c := range all {
-		known[c.name] = true
-		known[c.id.String()] = true
-		if len(o.Topics) == 0 || slices.Contains(o.Topics, c.name) || slices.Contains(o.Topics, c.id.String()) {
+		name := c.name
+		if id := c.id.String(); slices.Contains(named, id) {
+			known = append(known, name)
+			name = id
+		}
+		known = append(known, name)
+		if selected.Matches(name) {
 			byName[c.name] = append(byName[c.name], c)
 		}
 	}
@@ -116,21 +130,19 @@ func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate,
 			)
 		})
 		for _, c := range byName[name] {
-			reason := reasonToSkip(c, newest, b, o)
+			reason := reasonToSkip(c, newest, b, isNamed(c), o)
 			switch {
 			case reason == "":
 				chosen = append(chosen, c)
-			case reason != SkippedDeleted || len(c.stored) > 0 || len(o.Topics) > 0:
+			case reason != SkippedDeleted || len(c.stored) > 0 || isNamed(c):
 				skipped = append(skipped, Skipped{Topic: c.name, ID: c.id.String(), Reason: reason})
 			}
 		}
 	}
-	unknown = slices.DeleteFunc(slices.Clone(o.Topics), func(name string) bool { return known[name] })
-	return chosen, skipped, unknown
+	return chosen, skipped, selected.Unmatched(known)
 }
 
-func reasonToSkip(c, newest *candidate, b *backup.Backup, o Options) string {
-	isNamed := len(o.Topics) > 0
+func reasonToSkip(c, newest *candidate, b *backup.Backup, isNamed bool, o Options) string {
 	switch {
 	case c.wasDeleted(b) && (!isNamed || c != newest || len(c.stored) == 0):
 		return SkippedDeleted

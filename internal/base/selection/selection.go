@@ -1,0 +1,188 @@
+package selection
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"gregor/internal/base/lists"
+	"gregor/internal/base/pattern"
+)
+
+const (
+	// All selects every name.
+	All = ".*"
+	// None selects no name, because nothing follows the end of a name.
+	None = "$none"
+)
+
+// Selection is a set of names. The zero value has all names. It is safe for concurrent use.
+type Selection struct {
+	entries []string
+	// excluded is an expression for the beginnings of the names that are left out, or "".
+	excluded string
+	// matchesEntry and isExcluded are nil if entries and excluded are empty.
+	matchesEntry, isExcluded func(name string) bool
+}
+
+// Parse reads the text of a selection. The empty text selects all names.
+func Parse(text string) (Selection, error) {
+	var exclusions []string
+	for {
+		rest, excludes := strings.CutPrefix(strings.TrimPrefix(strings.TrimSpace(text), "^"), "(?!")
+		excluded, after, isClosed := pattern.Cut(rest, ")")
+		if !excludes || !isClosed {
+			break
+		}
+		exclusions = append(exclusions, excluded)
+		text = after
+	}
+	entries := lists.Filter(split(text), func(entry string) bool { return entry != "" })
+	return compile(entries, strings.Join(exclusions, "|"))
+}
+
+// split returns the entries of a list.
+func split(list string) (entries []string) {
+	for hasMore := true; hasMore; {
+		var entry string
+		entry, list, hasMore = pattern.Cut(list, ",")
+		entries = append(entries, strings.TrimSpace(entry))
+	}
+	return entries
+}
+
+func compile(entries []string, excluded string) (s Selection, err error) {
+	s = Selection{entries: entries, excluded: excluded}
+	if len(entries) > 0 {
+		s.matchesEntry, err = matcher(alternation(entries))
+	}
+	if excluded != "" && err == nil {
+		s.isExcluded, err = matcher("(?:" + excluded + ").*")
+	}
+	return s, err
+}
+
+func matcher(text string) (func(string) bool, error) {
+	expression, err := pattern.Parse("(?s)" + text) // The name of a group may have a line break.
+	if err != nil {
+		return nil, err
+	}
+	var mu sync.Mutex
+	compiled := sync.OnceValue(func() *pattern.Matcher { return expression.Compile().Matcher() })
+	return func(name string) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		return compiled().Matches(name)
+	}, nil
+}
+
+// alternation returns one expression for the names that match any of the entries.
+func alternation(entries []string) string {
+	parts := slices.Clone(entries)
+	for i, entry := range entries {
+		if isName(entry) {
+			parts[i] = regexp.QuoteMeta(entry)
+		} else if len(entries) > 1 && strings.Contains(entry, "(?") {
+			parts[i] = "(?:" + entry + ")" // A flag such as (?i) ends with its entry.
+		}
+	}
+	return strings.Join(parts, "|")
+}
+
+// wholeNames returns the exclusion of the names that match any of the entries.
+func wholeNames(entries []string) string { return "(?:" + alternation(entries) + ")$" }
+
+// isName reports whether an entry has only the characters of topic names. Its dots are then dots.
+func isName(entry string) bool {
+	return entry != "" && strings.Trim(entry, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-") == ""
+}
+
+// Matches reports whether a name is selected.
+func (s Selection) Matches(name string) bool {
+	return (s.matchesEntry == nil || s.matchesEntry(name)) && (s.isExcluded == nil || !s.isExcluded(name))
+}
+
+// Entries returns the names and expressions of the list, whatever is excluded.
+func (s Selection) Entries() []string { return slices.Clone(s.entries) }
+
+// List returns the entries, after the exclusion if there is one. [Parse] reads them with commas.
+func (s Selection) List() []string {
+	if s.excluded == "" {
+		return s.Entries()
+	}
+	return append([]string{s.exclusion()}, s.entries...)
+}
+
+// Names returns the entries that are no expressions.
+func (s Selection) Names() []string { return lists.Filter(s.entries, isName) }
+
+// HasAll reports whether all names are selected, except for the excluded ones.
+func (s Selection) HasAll() bool { return len(s.entries) == 0 || slices.Contains(s.entries, All) }
+
+// IsNone reports whether the list is [None].
+func (s Selection) IsNone() bool { return slices.Equal(s.entries, []string{None}) }
+
+// String returns the text from which [Parse] makes the same selection.
+func (s Selection) String() string { return s.exclusion() + strings.Join(s.entries, ", ") }
+
+// Joined is like String, but joins the entries to one. A server that reads the text as one regular
+// expression then selects the same names, or refuses the text if it excludes some.
+func (s Selection) Joined() string {
+	if len(s.entries) == 1 {
+		return s.String()
+	}
+	return s.exclusion() + alternation(s.entries)
+}
+
+func (s Selection) exclusion() string {
+	if s.excluded == "" {
+		return ""
+	}
+	return "(?!" + s.excluded + ")"
+}
+
+// Change returns s with the parts that another selection has. An exclusion alone is added to that
+// of s, so that a name comes back only if the caller repeats the whole selection, or excludes
+// [None].
+func (s Selection) Change(other Selection) (Selection, error) {
+	entries := s.entries
+	if len(other.entries) > 0 {
+		entries = other.entries
+	}
+	switch {
+	case other.excluded == "":
+		return compile(entries, s.excluded)
+	case other.excluded == wholeNames([]string{None}):
+		return compile(entries, "")
+	case len(other.entries) > 0 || s.excluded == "":
+		return compile(entries, other.excluded)
+	}
+	return compile(entries, s.excluded+"|"+other.excluded)
+}
+
+// Unmatched returns the entries that select none of the names. Each is most likely a slip. [None]
+// is never one, and [All] only if all names are excluded.
+func (s Selection) Unmatched(names []string) []string {
+	selected := lists.Filter(names, s.Matches)
+	if s.HasAll() && len(selected) == 0 && len(names) > 0 {
+		return []string{s.String()}
+	}
+	return lists.Filter(s.entries, func(entry string) bool {
+		if isName(entry) {
+			return !slices.Contains(selected, entry)
+		}
+		matches, err := matcher(entry)
+		return entry != All && entry != None && (err != nil || !slices.ContainsFunc(selected, matches))
+	})
+}
+
+// NoMatch returns the error for the result of [Selection.Unmatched], or nil if that is empty. noun
+// says what was looked for, as in "topic of the source".
+func NoMatch(noun string, unmatched []string) error {
+	if len(unmatched) == 0 {
+		return nil
+	}
+	return fmt.Errorf("no %s matches %.200q. Each entry must match a whole name that is not excluded", noun, strings.Join(unmatched, ", "))
+}
