@@ -49,7 +49,7 @@ func (b *Broker) answerForBackup(ctx context.Context, r *server.Request, resp *k
 		err = needOnCluster(client, toAlter, "Restoring a topic needs Alter on the cluster.")
 		answer = func() (backupwire.Answer, error) { return b.appendRestored(ctx, r, client, q) }
 	case q.Kind == backupwire.AskHold, q.Kind == backupwire.AskIsHeld, q.Kind == backupwire.AskRelease:
-		err = needOnCluster(client, toDescribeConfigs, "Holding transactions back needs DescribeConfigs on the cluster.")
+		err = needOnCluster(client, toAlter, "Holding transactions back needs Alter on the cluster.")
 		answer = func() (backupwire.Answer, error) { return b.hold.answer(q), nil }
 	case q.Kind == backupwire.AskReadSecrets:
 		answer = func() (backupwire.Answer, error) { return b.readSecrets(client) }

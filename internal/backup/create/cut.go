@@ -90,7 +90,7 @@ func (r *run) keepSelected(view *source.View) {
 }
 
 func (r *run) improveCut(ctx context.Context, starts logStarts, first *cut) (best *cut, _ error) {
-	h := r.hold(ctx, first.view.Brokers, func() {
+	h, isDenied := r.hold(ctx, first.view.Brokers, func() {
 		// With the old starts, the records that were deleted during the wait would count as missed.
 		if fresh, err := r.readStarts(ctx); err == nil {
 			starts = fresh
@@ -111,6 +111,10 @@ func (r *run) improveCut(ctx context.Context, starts logStarts, first *cut) (bes
 		if c.isExact || time.Since(began) > backupwire.MaxHold {
 			break
 		}
+	}
+	if isDenied && !best.isExact {
+		return nil, errors.New("nothing was saved, because transactions kept ending while the offsets were read, so a restore could " +
+			"have only a part of one. To hold their ends back for a moment, the user needs Alter on the cluster")
 	}
 	return best, nil
 }
@@ -229,7 +233,7 @@ func (r *run) listOffsets(ctx context.Context, view *source.View, into offsets, 
 		for i, leader := range t.Leaders {
 			p := ident.TopicPartition{Topic: name, Partition: int32(i)}
 			if leader.ID < 0 {
-				return request.Transient(fmt.Errorf("%s has no leader. Start its brokers, or leave the topic out with --topics", p))
+				return request.Transient(fmt.Errorf("%s has no leader. Start its brokers, or leave the topic out with --exclude", p))
 			}
 			byLeader[leader.ID] = append(byLeader[leader.ID], p)
 		}

@@ -10,6 +10,7 @@ import (
 	"gregor/internal/base/clock"
 	"gregor/internal/metadata/backupwire"
 	"gregor/internal/mirror/source"
+	"gregor/internal/protocol/request"
 )
 
 // hold is the request to all brokers that no transaction ends for a moment. It only makes an exact
@@ -24,9 +25,9 @@ type hold struct {
 // broker that refuses even later is in use by another backup.
 const holdPatience = (2 + backupwire.HoldPause) * backupwire.MaxHold
 
-// hold returns nil if a broker cannot or will not hold transactions back. It calls afterWait before
-// each attempt but the first.
-func (r *run) hold(ctx context.Context, brokers []int32, afterWait func()) *hold {
+// hold returns nil if a broker cannot or will not hold transactions back. isDenied means that the
+// user lacks the permission. It calls afterWait before each attempt but the first.
+func (r *run) hold(ctx context.Context, brokers []int32, afterWait func()) (_ *hold, isDenied bool) {
 	deadline := time.Now().Add(holdPatience)
 	for {
 		began := time.Now()
@@ -40,11 +41,11 @@ func (r *run) hold(ctx context.Context, brokers []int32, afterWait func()) *hold
 		})
 		refusals = slices.DeleteFunc(refusals, func(refusal *backupwire.TooSoon) bool { return refusal == nil })
 		if err == nil && len(refusals) == 0 {
-			return h
+			return h, false
 		}
 		h.release(ctx)
 		if err != nil || began.After(deadline) {
-			return nil
+			return nil, request.IsDenial(err)
 		}
 		// The brokers that have granted this attempt now pause too. Unless that is awaited, they
 		// and the others could refuse in turn for ever.
@@ -53,7 +54,7 @@ func (r *run) hold(ctx context.Context, brokers []int32, afterWait func()) *hold
 			wait = max(wait, refusal.Wait)
 		}
 		if !clock.Sleep(ctx, wait) {
-			return nil
+			return nil, false
 		}
 		afterWait()
 	}

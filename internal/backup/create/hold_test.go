@@ -82,7 +82,7 @@ func TestAHoldIsTakenAfterThatOfAKilledCommand(t *testing.T) {
 					brokers = append(brokers, &holdingBroker{token: "killed", began: began, ends: began.Add(backupwire.MaxHold)})
 				}
 				ids := []int32{0, 1, 2}
-				if h := runWith(brokers).hold(t.Context(), ids, func() {}); !h.hasLasted(t.Context(), ids) {
+				if h, _ := runWith(brokers).hold(t.Context(), ids, func() {}); !h.hasLasted(t.Context(), ids) {
 					t.Error("the brokers do not hold transactions back")
 				}
 			})
@@ -93,7 +93,7 @@ func TestAHoldIsTakenAfterThatOfAKilledCommand(t *testing.T) {
 func TestABackupGoesOnIfOthersTakeEachHold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		h := runWith([]*holdingBroker{{}, {isNeverFree: true}}).hold(t.Context(), []int32{0, 1}, func() {})
+		h, _ := runWith([]*holdingBroker{{}, {isNeverFree: true}}).hold(t.Context(), []int32{0, 1}, func() {})
 		if took := time.Since(began); h != nil || took > time.Minute {
 			t.Errorf("got the hold %v after %v, want none within a minute", h, took)
 		}
