@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"gregor/internal/auth/audit"
-	"gregor/internal/base/pattern"
+	"gregor/internal/base/selection"
 	"gregor/internal/metadata"
 	"gregor/internal/network/server"
 	"gregor/internal/protocol/ident"
@@ -21,8 +21,9 @@ type Mirrors interface {
 	Needs(question *kmsg.Tags) (op kmsg.ACLOperation, isAsked bool)
 	// Audited returns what the audit log records of a permitted question, or nil.
 	Audited(question *kmsg.Tags) *audit.Resource
-	// Answer may block until ctx ends.
-	Answer(ctx context.Context, question, answer *kmsg.Tags)
+	// Answer may block until ctx ends. It tells no offset of a topic that the sender may not
+	// describe.
+	Answer(ctx context.Context, question, answer *kmsg.Tags, mayDescribe func(topic string) bool)
 }
 
 // answerAboutMirrors replies with resp and the answer to a question about mirrors. It returns false
@@ -42,9 +43,15 @@ func (b *Broker) answerAboutMirrors(ctx context.Context, r *server.Request, resp
 		r.Reply(resp)
 		return true
 	}
+	// The commands of gregor mirror need all offsets. Their user has Alter on the cluster, and so
+	// could grant itself any permission.
+	mayAlter := client.SeesCluster(toAlter)
+	mayDescribe := func(topic string) bool {
+		return mayAlter || client.Sees(kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic)
+	}
 	started := b.server.Start(func() {
 		b.auditQuestion(client, question)
-		b.mirrors.Answer(ctx, question, &resp.UnknownTags)
+		b.mirrors.Answer(ctx, question, &resp.UnknownTags, mayDescribe)
 		r.Reply(resp)
 	})
 	if !started {
@@ -77,13 +84,12 @@ func expectedFromMirrors(image *metadata.Image, names []string) map[string]bool 
 	settings := image.Config(metadata.BrokerConfig, "")
 	for _, name := range metadata.MirrorNames(settings) {
 		m := metadata.Mirror{Name: name}
-		topics, err := pattern.ParseStored(settings[m.Key("topics")])
+		topics, err := selection.Parse(settings[m.Key("topics")])
 		if err != nil || metadata.MirrorState(settings[m.Key("state")]) == metadata.MirrorEnded {
 			continue
 		}
-		matcher := topics.Compile().Matcher()
 		for _, topic := range names {
-			if !ident.IsInternal(topic) && matcher.Matches(topic) {
+			if !ident.IsInternal(topic) && topics.Matches(topic) {
 				expected[topic] = true
 			}
 		}

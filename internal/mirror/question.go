@@ -27,8 +27,9 @@ const (
 // Kind says what a Question asks for.
 type Kind string
 
-// The first two kinds need DescribeConfigs on the cluster. The others need Alter, because they make
-// the broker connect to another cluster, or change something.
+// The first two kinds need DescribeConfigs on the cluster, and Describe on a topic for its offsets.
+// The others need Alter, because they make the broker connect to another cluster, or change
+// something.
 const (
 	// AskStatus asks for all mirrors, or for the one named, with the partitions that the broker
 	// leads.
@@ -86,9 +87,13 @@ type Answer struct {
 type Probe struct {
 	ClusterID string
 	Topics    []SourceTopic
+	// UnmatchedTopics and UnmatchedGroups are the entries of the selections that match nothing.
+	UnmatchedTopics, UnmatchedGroups []string
 	// MayOpenCopies is set if the source has an authorizer, and this cluster opens a topic without
 	// ACLs to everybody. The source does not tell whether it does that too.
 	MayOpenCopies bool
+	// OpensCopies is set if the source has an authorizer, and this cluster has none.
+	OpensCopies bool
 }
 
 // SourceTopic is a topic of the source.

@@ -115,7 +115,7 @@ func mirrorPermissions(t *testing.T, s *mirrorSource) {
 	commitAt(t, f.theirs, group, kadm.Offset{Topic: topic, At: 4})
 	args := func(password string) []string {
 		file := loginFile(t, user, password)
-		return []string{"--source", s.withLogin, "--source-config", file, "--topics", "least-.*", "--groups", "least-.*"}
+		return []string{"--source", s.withLogin, "--source-config", file, "--topics", "least-.*", "--groups", "least-.*", "--no-acls"}
 	}
 	refused := func(password, want string) {
 		t.Helper()
@@ -155,7 +155,7 @@ func mirrorQuota(t *testing.T, s *mirrorSource) {
 	for range 30 {
 		kit.Produce(t, producer, &kgo.Record{Topic: topic, Value: make([]byte, 100_000)})
 	}
-	f.must("create", "--source", s.withLogin, "--source-config", loginFile(t, user, user), "--topics", topic)
+	f.must("create", "--source", s.withLogin, "--source-config", loginFile(t, user, user), "--topics", topic, "--no-groups", "--no-acls")
 	f.must("promote", "--execute")
 	f.awaitCopy(topic)
 }

@@ -53,7 +53,7 @@ func mirrorOffsets(t *testing.T, s *mirrorSource) {
 	commitAt(t, f.theirs, "offsets-beyond", kadm.Offset{Topic: topic, At: 1000})
 	commitAt(t, f.theirs, "offsets-taken", kadm.Offset{Topic: topic, At: 5})
 	commitAt(t, f.theirs, "unmirrored-group", kadm.Offset{Topic: topic, At: 3})
-	f.create("offsets-")
+	f.create("offsets-", "--groups", "offsets-.*")
 	if got := awaitCommit(t, f.ours, "offsets-middle", topic, 4); got.Metadata != "grüße" || got.LeaderEpoch != -1 {
 		t.Errorf("the copied commit is %+v, want the source's metadata and the epoch -1", got)
 	}

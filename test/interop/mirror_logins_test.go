@@ -39,7 +39,7 @@ func TestMirrorLogins(t *testing.T) {
 			args := func(lines []string) []string {
 				file := filepath.Join(dir, "source.properties")
 				writeLines(t, file, withCopiedStores(t, dir, lines)...)
-				return []string{"--source", l.addr, "--source-config", file, "--topics", l.name}
+				return []string{"--source", l.addr, "--source-config", file, "--topics", l.name, "--no-groups", "--no-acls"}
 			}
 			f.mustRefuse(l.refusal, "create", args(l.wrong)...)
 			f.must("create", args(l.right)...)

@@ -165,16 +165,17 @@ func (f *following) mustRefuse(want, command string, args ...string) {
 	}
 }
 
-// create mirrors the topics and the groups whose names begin with a prefix.
-func (f *following) create(prefix string) string {
+// create mirrors the topics whose names begin with a prefix.
+func (f *following) create(prefix string, options ...string) string {
 	f.t.Helper()
-	return f.must("create", "--source", f.source, "--topics", prefix+".*", "--groups", prefix+".*")
+	return f.must("create", append(options, "--source", f.source, "--topics", prefix+".*", "--no-acls")...)
 }
 
 func (f *following) mirrors() []mirror.Mirror {
 	f.t.Helper()
 	var status struct{ Mirrors []mirror.Mirror }
-	kit.Must(f.t, json.Unmarshal([]byte(kit.MustTool(f.t, "mirror", "status", "--json", "--bootstrap-server", f.target.Addr)), &status))
+	r := kit.Tool(kit.Context(f.t), f.t, "", "mirror", "status", "--json", "--bootstrap-server", f.target.Addr)
+	kit.Must(f.t, json.Unmarshal([]byte(r.Stdout), &status))
 	return status.Mirrors
 }
 

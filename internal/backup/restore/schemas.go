@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	"gregor/internal/backup/archive"
-	"gregor/internal/protocol/record"
-	"gregor/internal/registry/subjects"
 	"gregor/internal/tiered"
 )
 
@@ -37,8 +35,8 @@ func (p *Plan) planSchemas(ctx context.Context, target *targetCluster) error {
 		p.obstacle("Topic %s comes from another backup, and two registries cannot be merged. If that restore is unfinished, finish it, "+
 			"or delete the topic. %s", t.Name, withoutSchemas)
 	case existing != nil:
-		t.id = existing.ID
-		hasSchemas, err := p.hasSchemas(ctx, t)
+		t.id = existing.ID // The restore will set its records aside.
+		hasSchemas, err := p.o.Client.HasSchemas(ctx, tiered.Partition{Topic: t.Name, TopicID: t.id})
 		if err != nil {
 			return err
 		}
@@ -48,15 +46,4 @@ func (p *Plan) planSchemas(ctx context.Context, target *targetCluster) error {
 	}
 	p.Topics = append(p.Topics, t)
 	return nil
-}
-
-// hasSchemas reports whether the cluster's own topic has a record that means something to a
-// registry. The restore will set its records aside.
-func (p *Plan) hasSchemas(ctx context.Context, t *Topic) (found bool, _ error) {
-	err := p.o.Client.ReadAll(ctx, tiered.Partition{Topic: t.Name, TopicID: t.id}, func(b record.Batch) {
-		for r, err := range b.Records() {
-			found = found || err != nil || !b.IsControl() && string(r.Key) != subjects.NoopKey
-		}
-	})
-	return found, err
 }

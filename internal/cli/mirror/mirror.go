@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -8,6 +9,7 @@ import (
 
 	"gregor/internal/admin/balance/connect"
 	"gregor/internal/admin/balance/report"
+	"gregor/internal/base/selection"
 	"gregor/internal/cli/client"
 	"gregor/internal/cli/tool"
 	"gregor/internal/config/jvm"
@@ -22,7 +24,7 @@ func Command() tool.Command {
 		return []tool.Command{
 			{Name: "mirror create", Summary: "Begin to follow topics of another cluster", Build: buildCreate},
 			{Name: "mirror status", Summary: "Show the mirrors, their lag and their errors", Build: buildStatus, NeedsOnlyCluster: true},
-			{Name: "mirror update", Summary: "Change the rate limit, the login or the expressions", Build: buildUpdate},
+			{Name: "mirror update", Summary: "Change the rate limit, the login, the topics or the groups", Build: buildUpdate},
 			{Name: "mirror pause", Summary: "Stop copying, and keep the topics read-only", Build: buildPause},
 			{Name: "mirror resume", Summary: "Go on copying", Build: buildResume},
 			{Name: "mirror promote", Summary: "Copy the last records and offsets, then open the topics", Build: buildPromote},
@@ -95,15 +97,17 @@ func checkWords(f *tool.Flags) error {
 }
 
 // definition has the options that say what a mirror copies, and from where.
-type definition struct{ source, sourceConfig, topics, groups, rate *tool.Flag }
+type definition struct{ source, sourceConfig, topics, groups, noGroups, noACLs, rate *tool.Flag }
 
 func newDefinition(f *tool.Flags) *definition {
 	return &definition{
 		source: f.String("source", "host:port,...", "The cluster to follow, as the brokers of this cluster reach it."),
 		sourceConfig: f.String("source-config", "file",
 			"The properties of a client of the source, with its login and its certificates. The brokers store what they need of it."),
-		topics: f.String("topics", "regex", "The topics to copy, also future ones. The expression must match a whole name."),
-		groups: f.String("groups", "regex", "The groups whose offsets are copied. The expression must match a whole name."),
+		topics:   f.Topics("The topics to copy, also future ones."),
+		groups:   f.Groups("Copy the offsets of only these groups. A new mirror otherwise copies those of all groups."),
+		noGroups: f.Switch("no-groups", "Copy the offsets of no group. Consumers then do not go on where they were."),
+		noACLs:   f.Switch("no-acls", "Copy although this cluster lets users read the copies whom the source may refuse."),
 		rate: f.String("rate", "rate",
 			"The bytes per second that each broker may fetch from the source: 50000000, 50MB, 50MiB, or "+report.NoThrottle+"."),
 	}
@@ -111,14 +115,22 @@ func newDefinition(f *tool.Flags) *definition {
 
 // read returns what the command line sets.
 func (d *definition) read(streams tool.IO) (c operate.Change, _ error) {
-	given := func(option *tool.Flag) *string {
-		if !option.Seen() {
-			return nil
-		}
-		value := option.Value()
-		return &value
+	topics, err := d.topics.Selection()
+	groups, groupsErr := d.groups.Selection()
+	if err := cmp.Or(err, groupsErr); err != nil {
+		return c, err
 	}
-	c.Topics, c.Groups = given(d.topics), given(d.groups)
+	if text := topics.String(); text != "" {
+		c.Topics = &text
+	}
+	switch text := groups.String(); {
+	case text != "" && d.noGroups.Seen():
+		return c, tool.Usagef("Option no-groups cannot be used with --groups or --exclude-groups")
+	case text != "":
+		c.Groups = &text
+	case d.noGroups.Seen():
+		c.Groups = new(selection.None)
+	}
 	if d.source.Seen() {
 		addresses, err := client.ParseAddresses(d.source)
 		if err != nil {
@@ -146,10 +158,11 @@ func (d *definition) read(streams tool.IO) (c operate.Change, _ error) {
 }
 
 func buildCreate(f *tool.Flags) tool.Action {
-	f.About = "Lets this cluster follow topics of another cluster, with the same offsets. The copies are read-only until a promotion " +
-		"or a failover. The source is never changed. The command fails if the brokers cannot read the source."
+	f.About = "Lets this cluster follow topics of another cluster, with the same offsets, and with the positions of their groups. " +
+		"The copies are read-only until a promotion or a failover. The source is never changed. " +
+		"The command fails if the brokers cannot read the source."
 	f.Examples = []string{
-		"gregor mirror create dr --bootstrap-server new:9092 --source old:9092 --topics '.*' --groups '.*'",
+		"gregor mirror create dr --bootstrap-server new:9092 --source old:9092 --topics '.*' --exclude 'debug-.*'",
 		"gregor mirror create move --bootstrap-server new:9092 --source cloud:9092 --source-config cloud.properties --topics 'orders.*'",
 	}
 	d := newDefinition(f)
@@ -158,13 +171,15 @@ func buildCreate(f *tool.Flags) tool.Action {
 	return forOneMirror(f, func(streams tool.IO) (step, error) {
 		c, err := d.read(streams)
 		return func(ctx context.Context, o *operate.Operator, name string) error {
+			o.NoACLs = d.noACLs.Seen()
 			return o.Create(ctx, c.Define(name))
 		}, err
 	})
 }
 
 func buildUpdate(f *tool.Flags) tool.Action {
-	f.About = "Changes a mirror while it runs. What is not given stays as it is. A topic that no longer matches stays mirrored."
+	f.About = "Changes a mirror while it runs. What is not given stays as it is. --exclude adds to the topics that are left out, and " +
+		"replaces them if --topics is given too. A topic that no longer matches stays mirrored."
 	f.Examples = []string{
 		"gregor mirror update dr --bootstrap-server new:9092 --rate 20MB",
 		"gregor mirror update dr --bootstrap-server new:9092 --source-config new-password.properties",
@@ -173,15 +188,18 @@ func buildUpdate(f *tool.Flags) tool.Action {
 	return forOneMirror(f, func(streams tool.IO) (step, error) {
 		c, err := d.read(streams)
 		if err == nil && c.IsEmpty() {
-			err = tool.Usagef("there is nothing to change; give --rate, --source, --source-config, --topics or --groups")
+			err = tool.Usagef("there is nothing to change; give --rate, --source, --source-config, --topics, --exclude or --groups")
 		}
-		return func(ctx context.Context, o *operate.Operator, name string) error { return o.Update(ctx, name, c) }, err
+		return func(ctx context.Context, o *operate.Operator, name string) error {
+			o.NoACLs = d.noACLs.Seen()
+			return o.Update(ctx, name, c)
+		}, err
 	})
 }
 
 func buildReverse(f *tool.Flags) tool.Action {
 	f.About = "Is sent to the former source, and lets it follow the cluster that has taken over. Records that only the former source " +
-		"has are counted and set aside; the rest is not copied again. The expressions default to those of the former mirror. " +
+		"has are counted and set aside; the rest is not copied again. The topics and groups default to those of the former mirror. " +
 		"To fail back, promote the mirror at the former source."
 	f.Examples = []string{"gregor mirror reverse dr --bootstrap-server old:9092 --source new:9092 --execute"}
 	d := newDefinition(f)
@@ -190,6 +208,7 @@ func buildReverse(f *tool.Flags) tool.Action {
 	return forOneMirror(f, func(streams tool.IO) (step, error) {
 		c, err := d.read(streams)
 		return func(ctx context.Context, o *operate.Operator, name string) error {
+			o.NoACLs = d.noACLs.Seen()
 			return o.Reverse(ctx, c.Define(name), execute.Seen())
 		}, err
 	})
@@ -213,16 +232,13 @@ func buildFailover(f *tool.Flags) tool.Action {
 }
 
 func buildTakeover(f *tool.Flags, takeOver func(*operate.Operator, context.Context, operate.Takeover) error) tool.Action {
-	topics := f.String("topics", "regex", "Open only these topics. The mirror goes on with the others.")
+	topics := f.Topics("Open only these topics. The mirror goes on with the others.")
 	execute := newExecute(f)
 	return forOneMirror(f, func(tool.IO) (step, error) {
-		// An empty variable in a script must not open all topics.
-		if topics.Seen() && topics.Value() == "" {
-			return nil, tool.Usagef("the expression of --topics is empty, so nothing was done")
-		}
+		selected, err := topics.Selection()
 		return func(ctx context.Context, o *operate.Operator, name string) error {
-			return takeOver(o, ctx, operate.Takeover{Mirror: name, Topics: topics.Value(), Execute: execute.Seen()})
-		}, nil
+			return takeOver(o, ctx, operate.Takeover{Mirror: name, Topics: selected.String(), Execute: execute.Seen()})
+		}, err
 	})
 }
 

@@ -18,7 +18,7 @@ import (
 const namedPartitions = 5
 
 func buildStatus(f *tool.Flags) tool.Action {
-	f.About = "Shows all mirrors, or the one named, with the lag and the errors of their topics. It exits with 0 even if they have errors."
+	f.About = "Shows all mirrors, or the one named, with the lag and the errors of their topics. It exits with 1 if there is an error."
 	f.Examples = []string{"gregor mirror status --bootstrap-server new:9092", "gregor mirror status --bootstrap-server new:9092 --json"}
 	connection := newConnection(f)
 	f.Arguments = "[NAME]"
@@ -30,22 +30,35 @@ func buildStatus(f *tool.Flags) tool.Action {
 		}
 		return operateOn(ctx, connection, streams, func(o *operate.Operator) error {
 			mirrors, err := o.Status(ctx, f.Rest...)
-			switch {
-			case err != nil:
+			if err != nil {
 				return err
-			case asJSON.Seen() || streams.JSONOnly:
-				return tool.PrintJSON(streams.Out, map[string]any{"mirrors": mirror.WithoutDetails(mirrors)})
-			case len(mirrors) == 0:
-				fmt.Fprintln(streams.Out, "This cluster has no mirrors. gregor mirror create makes one.")
 			}
-			for i := range mirrors {
-				if i > 0 {
-					fmt.Fprintln(streams.Out)
-				}
-				printMirror(streams.Out, &mirrors[i])
+			if asJSON.Seen() || streams.JSONOnly {
+				err = tool.PrintJSON(streams.Out, map[string]any{"mirrors": mirror.WithoutDetails(mirrors)})
+			} else {
+				printMirrors(streams.Out, mirrors)
 			}
-			return nil
+			if err == nil && slices.ContainsFunc(mirrors, func(m mirror.Mirror) bool { return len(errorsOf(&m)) > 0 }) {
+				return tool.Exit(1)
+			}
+			return err
 		})
+	}
+}
+
+func errorsOf(m *mirror.Mirror) []string {
+	return slices.Concat(m.Errors, mirror.PartitionErrors(m.Topics, namedPartitions))
+}
+
+func printMirrors(w io.Writer, mirrors []mirror.Mirror) {
+	if len(mirrors) == 0 {
+		fmt.Fprintln(w, "This cluster has no mirrors. gregor mirror create makes one.")
+	}
+	for i := range mirrors {
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		printMirror(w, &mirrors[i])
 	}
 }
 
@@ -63,7 +76,7 @@ func printMirror(w io.Writer, m *mirror.Mirror) {
 	if len(m.Topics) > 0 {
 		tool.PrintTable(w, rows)
 	}
-	for _, text := range slices.Concat(m.Errors, mirror.PartitionErrors(m.Topics, namedPartitions)) {
+	for _, text := range errorsOf(m) {
 		fmt.Fprintf(w, "Error: %s.\n", text)
 	}
 	for _, text := range m.Warnings {

@@ -34,6 +34,7 @@ func (r *round) readACLs(ctx context.Context) (_ *aclSet, ok bool) {
 		err = source.Refusal(resp.ErrorCode, resp.ErrorMessage, "Describe on the cluster")
 	}
 	r.isSourceOpen = errors.Is(err, kerr.SecurityDisabled)
+	r.listsAllGroups = err == nil || r.isSourceOpen // That takes the same permission.
 	switch {
 	case r.isSourceOpen:
 		return nil, true
@@ -174,12 +175,16 @@ func (r *round) wantedGroupACLs(theirs *aclSet, groups []source.Group) map[resou
 			wanted[at] = kept
 		}
 	}
+	// A mirror of some topics has nothing to do with the other groups, unless it names them.
+	hasOnlyReaders := r.groups == nil || r.groups.HasAll() && !r.topics.HasAll()
 	for _, g := range groups {
-		at := resource{kmsg.ACLResourceTypeGroup, g.Name}
-		wanted[at] = theirs.of(at)
+		if !hasOnlyReaders || len(g.Offsets) > 0 {
+			at := resource{kmsg.ACLResourceTypeGroup, g.Name}
+			wanted[at] = theirs.of(at)
+		}
 	}
 	for at := range theirs.literal {
-		if at.kind == kmsg.ACLResourceTypeGroup && r.groups != nil && r.groups.Matches(at.name) {
+		if at.kind == kmsg.ACLResourceTypeGroup && !hasOnlyReaders && r.groups.Matches(at.name) {
 			wanted[at] = theirs.of(at) // The group may have no offsets yet.
 		}
 	}

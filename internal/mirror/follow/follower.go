@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"gregor/internal/base/pattern"
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/config"
 	"gregor/internal/metadata"
@@ -56,8 +56,8 @@ type Follower struct {
 	target  *Target
 	source  *source.Cluster
 	mirror  *metadata.Mirror
-	topics  *pattern.Matcher
-	groups  *pattern.Matcher // groups is nil if the mirror copies no groups.
+	topics  selection.Selection
+	groups  *selection.Selection // groups is nil if the mirror copies no groups.
 	imports *schemas.Importer
 	// atSource reaches the brokers of the source, with requestTimeout.
 	atSource mirror.Client
@@ -70,6 +70,8 @@ type Follower struct {
 	caughtUpLooked time.Time
 	offsetsCopied  time.Time
 	starts         startComparison
+	// usedSchemasTopic is the id of a topic in which this cluster has schemas of its own.
+	usedSchemasTopic metadata.UUID
 }
 
 // New returns a Follower. client has the resolved properties of the mirror's client.
@@ -79,17 +81,17 @@ func New(target *Target, from *source.Cluster, m *metadata.Mirror, client map[st
 		settingsNotes: map[string]string{}, committed: map[string]copiedGroup{},
 	}
 	f.atSource = func(broker int32) kmsg.Requestor { return request.WithTimeout(from.To(broker), requestTimeout) }
-	topics, err := pattern.ParseStored(m.Topics)
+	topics, err := selection.Parse(m.Topics)
 	if err != nil {
 		return nil, err
 	}
-	f.topics = topics.Compile().Matcher()
-	if m.Groups != "" {
-		groups, err := pattern.ParseStored(m.Groups)
-		if err != nil {
-			return nil, err
-		}
-		f.groups = groups.Compile().Matcher()
+	f.topics = topics
+	groups, err := selection.Parse(m.Groups)
+	if err != nil {
+		return nil, err
+	}
+	if !groups.IsNone() {
+		f.groups = &groups
 	}
 	f.imports, err = schemas.New(client, target.Schemas)
 	return f, err
@@ -106,8 +108,11 @@ type round struct {
 	// are sorted by name. taken has the names that the target uses for other topics.
 	added, following []*source.Topic
 	taken            []string
-	// isSourceOpen is set if the source has no authorizer.
-	isSourceOpen bool
+	// emptySchemas is the topic of this cluster that follows in place of a new one, or nil.
+	emptySchemas *metadata.Topic
+	// isSourceOpen is set if the source has no authorizer, and listsAllGroups if it hides no
+	// group's name from the mirror's user.
+	isSourceOpen, listsAllGroups bool
 }
 
 // Round copies what has changed at the source. A complete round leaves nothing for later: it
@@ -119,11 +124,18 @@ func (f *Follower) Round(ctx context.Context, isComplete bool) mirror.Round {
 		// The denials come first. Otherwise a new topic could be read here for a moment by a user
 		// whom the source refuses.
 		acls, areKnown := r.readACLs(ctx)
+		if areListed && areKnown && !r.listsAllGroups {
+			if err := r.checkHiddenGroups(ctx, groups); err != nil {
+				r.fail("%v", err)
+				areListed = false
+			}
+		}
 		if areKnown && r.copyTopicACLs(ctx, acls, slices.Concat(r.added, r.following)) {
 			older := len(r.following)
 			r.createTopics(ctx)
 			r.copyTopicACLs(ctx, acls, r.following[older:])
 		}
+		r.finishTakingSchemas(ctx)
 		r.addPartitions(ctx)
 		r.copySettings(ctx)
 		if r.copyOffsets(ctx, groups) && areListed && f.groups != nil {
@@ -174,6 +186,9 @@ func (r *round) survey(ctx context.Context) bool {
 			r.fail("topic %s is not copied yet: %v", name, t.Err)
 		case r.reversed[name]:
 			r.following = append(r.following, t)
+		case own == nil && t.Err == nil && r.isEmptySchemasTopic(ctx, image.Topic(name)):
+			r.added = append(r.added, t)
+			r.emptySchemas = image.Topic(name)
 		case !isOurs:
 			r.taken = append(r.taken, name)
 		case t.Err != nil:
@@ -194,7 +209,7 @@ func (r *round) survey(ctx context.Context) bool {
 	}
 	if len(opened) > 0 {
 		r.leaveOut("The mirror skips %s, which a promotion or a failover has opened here. If the clients of such a topic have moved "+
-			"here, take it out of --topics with gregor mirror update. If they have stayed at the source, delete the topic here, "+
+			"here, leave it out with gregor mirror update --exclude. If they have stayed at the source, delete the topic here, "+
 			"and it is copied anew",
 			words.SomeNamed("topic", opened, namesShown))
 	}

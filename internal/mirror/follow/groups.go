@@ -85,7 +85,15 @@ func (r *round) ownGroups(ctx context.Context, matches func(group string) bool) 
 
 // sourceQuery asks for the source's groups that the mirror copies.
 func (r *round) sourceQuery() source.GroupQuery {
-	return source.GroupQuery{Matches: r.groups.Matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete}
+	// An open transaction of a group that reads other topics must not hold up a promotion.
+	isCopied := r.followingNames()
+	for _, t := range r.added {
+		isCopied[t.Name] = true
+	}
+	return source.GroupQuery{
+		Matches: r.groups.Matches, TopicNames: r.view.NamesByID(), RequireStable: r.isComplete,
+		HasTopic: func(topic string) bool { return isCopied[topic] },
+	}
 }
 
 // readGroups returns the source's groups that the mirror copies, and whether none is missing.

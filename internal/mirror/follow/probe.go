@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/copier"
@@ -44,26 +45,30 @@ func (f *Follower) Probe(ctx context.Context, reversed []string) (*mirror.Probe,
 	if len(r.Errors) > 0 {
 		return nil, errors.New(r.Errors[0])
 	}
-	if r.target.opensUnguarded() {
-		r.readACLs(ctx)
-		probe.MayOpenCopies = !r.isSourceOpen
+	if _, areKnown := r.readACLs(ctx); !areKnown {
+		return nil, errors.New(r.Errors[0])
 	}
-	if err := cmp.Or(r.probeHiddenTopics(ctx), r.probeReads(ctx, topics), r.probeGroups(ctx), r.probeSchemas(ctx)); err != nil {
+	probe.MayOpenCopies = !r.isSourceOpen && r.target.opensUnguarded()
+	probe.OpensCopies = !r.isSourceOpen && !r.target.HasACLs
+	err := cmp.Or(r.probeTopics(ctx, probe), r.probeReads(ctx, topics), r.probeGroups(ctx, probe), r.probeSchemas(ctx))
+	if err != nil {
 		return nil, err
 	}
 	return probe, nil
 }
 
-// probeHiddenTopics finds topics that the user may not describe. The source leaves those out of its
-// list, but refuses a question about a name, whether or not the topic exists.
-func (r *round) probeHiddenTopics(ctx context.Context) error {
+// probeTopics notes the entries that match no topic, and finds topics that the user may not
+// describe. The source leaves those out of its list, but refuses a question about a name, whether
+// or not the topic exists.
+func (r *round) probeTopics(ctx context.Context, probe *mirror.Probe) error {
 	var visible []string
 	for name, t := range r.view.Topics {
 		if !t.IsInternal {
 			visible = append(visible, name)
 		}
 	}
-	for _, name := range unseenNames(r.mirror.Topics, visible) {
+	probe.UnmatchedTopics = r.topics.Unmatched(visible)
+	for _, name := range unseenNames(r.topics, visible) {
 		if metadata.ValidateTopicName(name) != nil {
 			name = ident.ProbeTopic
 		}
@@ -79,12 +84,16 @@ func (r *round) probeHiddenTopics(ctx context.Context) error {
 	return nil
 }
 
-// unseenNames returns a name for each alternative of an expression that matches none of the visible
+// unseenNames returns a name for each alternative of a selection that matches none of the visible
 // names. It is the text with which all matches of the alternative begin, or a made-up name.
-func unseenNames(expression string, visible []string) (names []string) {
-	alternatives := []string{expression}
-	if !strings.ContainsAny(expression, "([") {
-		alternatives = strings.Split(expression, "|")
+func unseenNames(selected selection.Selection, visible []string) (names []string) {
+	var alternatives []string
+	for _, entry := range selected.Entries() {
+		if strings.ContainsAny(entry, "([") {
+			alternatives = append(alternatives, entry)
+		} else {
+			alternatives = append(alternatives, strings.Split(entry, "|")...)
+		}
 	}
 	for _, text := range alternatives {
 		whole, err := regexp.Compile("^(?:" + text + ")$")
@@ -134,25 +143,52 @@ func (r *round) probeReads(ctx context.Context, topics []*source.Topic) error {
 	return nil
 }
 
-// probeGroups is like probeHiddenTopics, for groups.
-func (r *round) probeGroups(ctx context.Context) error {
+// chooseGroups ends the error for groups that the mirror's user may not describe.
+const chooseGroups = "or say which groups to copy with --groups, --exclude-groups or --no-groups"
+
+// probeGroups is like probeTopics, for groups.
+func (r *round) probeGroups(ctx context.Context, probe *mirror.Probe) error {
 	if r.groups == nil {
 		return nil
 	}
-	var visible []string
-	for _, g := range takeCensus(ctx, r.atSource, r.view.Brokers, r.sourceQuery()).groups {
+	listed := takeCensus(ctx, r.atSource, r.view.Brokers, r.sourceQuery())
+	for _, g := range listed.groups {
 		// A user who may describe the cluster sees all groups, but not their offsets.
 		if request.IsDenial(g.Err) {
-			return g.Err
+			return fmt.Errorf("%w, %s", g.Err, chooseGroups)
 		}
-		visible = append(visible, g.Name)
 	}
-	for _, name := range unseenNames(r.mirror.Groups, visible) {
+	if len(listed.errs) == 0 {
+		probe.UnmatchedGroups = r.groups.Unmatched(namesOf(listed.groups))
+	}
+	return r.checkHiddenGroups(ctx, listed.groups)
+}
+
+// checkHiddenGroups returns an error if the source may hide selected groups from the mirror's user.
+// Their offsets would be left behind in silence.
+func (r *round) checkHiddenGroups(ctx context.Context, visible []source.Group) error {
+	if r.groups == nil {
+		return nil
+	}
+	asked := unseenNames(*r.groups, namesOf(visible))
+	// Some visible groups do not show that all are visible.
+	if r.groups.HasAll() && !r.listsAllGroups {
+		asked = []string{ident.ProbeTopic}
+	}
+	for _, name := range asked {
 		if request.IsDenial(r.mayDescribe(ctx, name)) {
-			return fmt.Errorf("the source refuses the mirror's user; grant it Describe on the groups that match %s", r.mirror.Groups)
+			return fmt.Errorf("the source refuses the mirror's user; grant it Describe on the groups that match %s, %s",
+				r.mirror.Groups, chooseGroups)
 		}
 	}
 	return nil
+}
+
+func namesOf(groups []source.Group) (names []string) {
+	for _, g := range groups {
+		names = append(names, g.Name)
+	}
+	return names
 }
 
 // probeSchemas refuses to mix the source's schemas with others, which have the same ids.
@@ -160,7 +196,7 @@ func (r *round) probeSchemas(ctx context.Context) error {
 	topic := r.target.schemasTopic()
 	if slices.Contains(r.taken, topic) {
 		return fmt.Errorf("this cluster has schemas of its own in topic %s, whose ids mean other schemas at the source. "+
-			"Use a cluster without schemas, or leave %s out of --topics", topic, topic)
+			"Use a cluster without schemas, or add --exclude %s", topic, topic)
 	}
 	if !r.importsSchemas() {
 		return nil

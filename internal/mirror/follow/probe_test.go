@@ -4,7 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/protocol/ident"
+	"gregor/test/kit"
 )
 
 func TestEachAlternativeWithoutAVisibleNameIsProbed(t *testing.T) {
@@ -15,8 +17,9 @@ func TestEachAlternativeWithoutAVisibleNameIsProbed(t *testing.T) {
 		`eu\..*`:                 {"eu."},
 		"(a|b)-.*":               {ident.ProbeTopic},
 		"(orders|other)":         nil,
+		"orders, log(s)?, a|b":   {"log", "a", "b"},
 	} {
-		if got := unseenNames(expression, []string{"orders"}); !slices.Equal(got, want) {
+		if got := unseenNames(kit.MustGet(selection.Parse(expression)), []string{"orders"}); !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", expression, got, want)
 		}
 	}

@@ -36,6 +36,10 @@ func (r *round) createTopics(ctx context.Context) {
 			if described[t.Name] == nil {
 				continue
 			}
+			if r.emptySchemas != nil && t.Name == r.emptySchemas.Name {
+				r.takeOverSchemas(ctx, t)
+				continue
+			}
 			topic := r.newTopic(t, described[t.Name])
 			if records > recordsAtOnce/2 {
 				r.create(ctx, req)

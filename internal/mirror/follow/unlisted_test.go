@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gregor/internal/base/pattern"
+	"gregor/internal/base/selection"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/source"
@@ -83,7 +83,7 @@ func firstRound(t *testing.T, from, target groupCluster) *round {
 	f := &Follower{
 		target:   &Target{Client: target.to, Image: func() *metadata.Image { return image }},
 		atSource: from.to,
-		groups:   kit.MustGet(pattern.Parse(".*")).Compile().Matcher(),
+		groups:   &selection.Selection{},
 	}
 	view := &source.View{Brokers: []int32{1, 2}, Topics: map[string]*source.Topic{}}
 	if from.offsetsTopic == nil {

@@ -22,7 +22,11 @@ func (o *Operator) setState(ctx context.Context, name string, state metadata.Mir
 
 // store writes the settings of a mirror, and removes those that it no longer has.
 func (o *Operator) store(ctx context.Context, m *metadata.Mirror) error {
-	return o.storeKeys(ctx, m.Name, m.AllKeys(), m.Settings())
+	stored, err := joined(*m)
+	if err != nil {
+		return err
+	}
+	return o.storeKeys(ctx, m.Name, m.AllKeys(), stored.Settings())
 }
 
 // storeKeys sets each key of a mirror that the settings have, and deletes the others.

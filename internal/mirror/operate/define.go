@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
@@ -22,23 +23,30 @@ const firstRound = 10 * time.Second
 const beginAnew = "delete the mirror and its topics here, and create the mirror again"
 
 // Create creates a mirror, and waits until its topics are being copied. m has no state and no
-// cluster id yet.
+// cluster id yet. Without a selection of groups, it copies all.
 func (o *Operator) Create(ctx context.Context, m metadata.Mirror) error {
 	v, err := o.look(ctx, m.Name)
 	if err != nil {
 		return err
 	}
 	m.State = metadata.MirrorFollowing
+	m.Groups = cmp.Or(m.Groups, selection.All)
+	stored, err := joined(m)
 	switch {
+	case err != nil:
+		return err
 	case !v.isDefined():
 	case v.State == metadata.MirrorEnded:
 		return fmt.Errorf("mirror %s has been promoted or failed over; delete it first, or choose another name", m.Name)
-	case v.Source != m.Source || v.Mirror.Mirror.Topics != m.Topics || v.Groups != m.Groups:
+	case v.Source != m.Source || v.Mirror.Mirror.Topics != stored.Topics || v.Groups != stored.Groups:
 		return fmt.Errorf("mirror %s exists with another source or other expressions; change it with gregor mirror update", m.Name)
 	default:
 		m.State, m.SourceID, m.Rate = v.State, v.SourceID, cmp.Or(m.Rate, v.Rate)
 	}
 	probe, err := o.probe(ctx, v, &m, nil)
+	if err == nil && !v.isDefined() {
+		err = checkUnmatched(probe, m.Topics, m.Groups)
+	}
 	if err != nil {
 		return fmt.Errorf("mirror %s was not created: %w", m.Name, err)
 	}
@@ -54,9 +62,6 @@ func (o *Operator) Create(ctx context.Context, m metadata.Mirror) error {
 		return err
 	}
 	o.say("Mirror %s copies %s from %s.", m.Name, describe(where(v.Topics, isClosed)), m.Source)
-	if len(probe.Topics) == 0 && len(v.Warnings) == 0 {
-		o.say("No topic of the source matches %s yet.", m.Topics)
-	}
 	o.sayWarnings(v.Warnings)
 	return nil
 }
@@ -83,12 +88,33 @@ func (o *Operator) probe(ctx context.Context, v *view, m *metadata.Mirror, rever
 			return nil, fmt.Errorf("brokers %d and %d reach different clusters at %s", v.brokers[0], v.brokers[i], m.Source)
 		}
 	}
-	if slices.ContainsFunc(answers, func(a mirror.Answer) bool { return a.Probe.MayOpenCopies }) {
-		o.say("Warning: This cluster has allow.everyone.if.no.acl.found=true, so everybody can use a copy that has no ACL, " +
-			"even users whom the source refuses. Add an ACL here for each such topic that must stay closed.")
+	for _, a := range answers {
+		if err := o.checkGuarded(v, a.Probe); err != nil {
+			return nil, err
+		}
 	}
 	m.SourceID = answers[0].Probe.ClusterID
 	return answers[0].Probe, nil
+}
+
+// checkGuarded refuses to show records to users whom the source may refuse. The user's consent is
+// not stored, so each command that adds a topic needs it.
+func (o *Operator) checkGuarded(v *view, probe *mirror.Probe) error {
+	copied := mirror.NamesOf(where(v.Topics, isClosed))
+	addsTopic := slices.ContainsFunc(probe.Topics, func(t mirror.SourceTopic) bool {
+		_, isCopied := slices.BinarySearch(copied, t.Name)
+		return !isCopied
+	})
+	switch {
+	case o.NoACLs || v.isDefined() && !addsTopic:
+	case probe.OpensCopies:
+		return errors.New("the source checks permissions, but this cluster has no authorizer, so everybody could read the copies. " +
+			"Start the brokers with an authorizer, or agree with --no-acls")
+	case probe.MayOpenCopies:
+		return errors.New("this cluster has allow.everyone.if.no.acl.found=true, so everybody can use a copy that has no ACL, " +
+			"even users whom the source refuses. Turn that setting off, or agree with --no-acls")
+	}
+	return nil
 }
 
 // begin waits until a mirror that follows has created its topics, and their leaders obey.
@@ -137,23 +163,28 @@ func (o *Operator) Update(ctx context.Context, name string, c Change) error {
 		return err
 	}
 	m := v.Mirror.Mirror
+	givenTopics, givenGroups := valueOf(c.Topics), valueOf(c.Groups)
+	if err := changeSelections(&m, givenTopics, givenGroups); err != nil {
+		return err
+	}
 	var keys []string
-	change := func(field string, value, wanted *string) {
-		if wanted != nil {
-			*value = *wanted
+	for field, value := range map[string]*string{"source": c.Source, "topics": c.Topics, "groups": c.Groups} {
+		if value != nil {
 			keys = append(keys, m.Key(field))
 		}
 	}
-	change("source", &m.Source, c.Source)
-	change("topics", &m.Topics, c.Topics)
-	change("groups", &m.Groups, c.Groups)
+	m.Source = cmp.Or(valueOf(c.Source), m.Source)
 	m.Client = c.Client
 	if c.Client != nil {
 		keys = append(keys, m.ClientKeys()...)
 	}
 	// A new rate needs no source, so that it can be lowered while the link is overloaded.
 	if len(keys) > 0 {
-		if _, err := o.probe(ctx, v, &m, nil); err != nil {
+		probe, err := o.probe(ctx, v, &m, nil)
+		if err == nil {
+			err = checkUnmatched(probe, givenTopics, givenGroups)
+		}
+		if err != nil {
 			return fmt.Errorf("mirror %s was not changed: %w", name, err)
 		}
 	}
@@ -161,12 +192,17 @@ func (o *Operator) Update(ctx context.Context, name string, c Change) error {
 		m.Rate = *c.Rate
 		keys = append(keys, m.Key("rate"))
 	}
-	if err := o.storeKeys(ctx, m.Name, slices.Sorted(slices.Values(keys)), m.Settings()); err != nil {
+	if m, err = joined(m); err != nil {
 		return err
 	}
-	m.Client = nil
+	settings := m.Settings()
+	if err := o.storeKeys(ctx, m.Name, slices.Sorted(slices.Values(keys)), settings); err != nil {
+		return err
+	}
+	// The status has no login.
+	keys = slices.DeleteFunc(keys, func(key string) bool { return slices.Contains(m.ClientKeys(), key) })
 	_, err = o.await(ctx, name, patience, func(v *view) string {
-		if !maps.Equal(v.Settings(), m.Settings()) {
+		if slices.ContainsFunc(keys, func(key string) bool { return v.Settings()[key] != settings[key] }) {
 			return "the brokers do not have the change yet"
 		}
 		return notObeying(v, where(v.Topics, isClosed))

@@ -30,6 +30,8 @@ type Operator struct {
 	Client mirror.Client
 	// Out gets plans, progress and results, as sentences.
 	Out io.Writer
+	// NoACLs is the user's consent to copies that are open to users whom the source refuses.
+	NoACLs bool
 }
 
 func (o *Operator) say(format string, args ...any) { fmt.Fprintf(o.Out, format+"\n", args...) }

@@ -103,7 +103,7 @@ func (p *promotion) restorePause(ctx context.Context, before *view, goesOn bool)
 	return p.setState(ctx, p.Mirror, metadata.MirrorPaused)
 }
 
-// plan says what a promotion would do, and what is in its way now.
+// plan says what a promotion would do. It fails if something is in the way now.
 func (p *promotion) plan(ctx context.Context, v *view) error {
 	topics := p.selected(v)
 	p.say("A promotion would copy the last records and offsets, and then open %s.", describe(topics))
@@ -115,10 +115,10 @@ func (p *promotion) plan(ctx context.Context, v *view) error {
 		p.say("%s left to copy.", words.Count(missingRecords(topics, ends), "record"))
 		err = errors.Join(firstError(topics), ends.checkTransactions(), p.checkRest(ctx, v))
 	}
-	if err != nil {
-		p.say("It would be refused now: %v.", err)
-	}
 	p.sayRound(v.Round)
+	if err != nil {
+		return fmt.Errorf("nothing was changed. The promotion would be refused now: %w", err)
+	}
 	p.say("Nothing was changed. Stop the producers and consumers at the source, and add --execute to promote.")
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gregor/internal/base/lists"
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/mirror"
 	"gregor/internal/protocol/request"
@@ -28,7 +29,7 @@ func (p *promotion) checkTaken(round mirror.Round) error {
 		return nil
 	}
 	return fmt.Errorf("the mirror skips %s, because this cluster uses the name for a topic of its own. "+
-		"Delete that topic here, or leave it out with gregor mirror update --topics",
+		"Delete that topic here, or leave it out with gregor mirror update --exclude",
 		words.SomeNamed("topic", round.TakenTopics, namesShown))
 }
 
@@ -60,11 +61,11 @@ func checkCompared(topics []mirror.Topic, round mirror.Round) error {
 // checkOpened refuses to end a mirror while the source has grown in a matching topic that is
 // already open here. Its clients have stayed at the source, or have gone back to it.
 func (p *promotion) checkOpened(ctx context.Context, v *view) error {
-	matches, err := matcher(v.Mirror.Mirror.Topics)
+	selected, err := selection.Parse(v.Mirror.Mirror.Topics)
 	if err != nil || p.Topics != "" || p.isFinished(v) {
 		return err
 	}
-	opened := where(v.Topics, func(t *mirror.Topic) bool { return t.IsOpen() && matches(t.Name) })
+	opened := where(v.Topics, func(t *mirror.Topic) bool { return t.IsOpen() && selected.Matches(t.Name) })
 	if len(opened) == 0 {
 		return nil
 	}
@@ -99,6 +100,6 @@ func (p *promotion) checkOpened(ctx context.Context, v *view) error {
 	if hasOwnRecords {
 		advice = "Clients may have written here too, so save the source's newer records with gregor dump. Then leave"
 	}
-	return fmt.Errorf("the source has got records for %s since that was opened here. %s the topic out with gregor mirror update --topics",
+	return fmt.Errorf("the source has got records for %s since that was opened here. %s the topic out with gregor mirror update --exclude",
 		words.SomeNamed("topic", lists.Distinct(grown), namesShown), advice)
 }

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
@@ -35,6 +35,7 @@ func (o *Operator) Reverse(ctx context.Context, m metadata.Mirror, execute bool)
 			words.SomeNamed("topic", mirror.NamesOf(stopped), namesShown))
 	}
 	m.State = metadata.MirrorFollowing
+	givenTopics, givenGroups := m.Topics, m.Groups
 	former, err := o.former(ctx, v, &m)
 	if err != nil {
 		return err
@@ -47,7 +48,11 @@ func (o *Operator) Reverse(ctx context.Context, m metadata.Mirror, execute bool)
 	for _, f := range forks {
 		topics = append(topics, f.ours)
 	}
-	if _, err := o.probe(ctx, v, &m, mirror.NamesOf(topics)); err != nil {
+	probe, err := o.probe(ctx, v, &m, mirror.NamesOf(topics))
+	if err != nil {
+		return err
+	}
+	if err := checkUnmatched(probe, givenTopics, givenGroups); err != nil {
 		return err
 	}
 	if v.isDefined() && v.SourceID != m.SourceID {
@@ -89,7 +94,7 @@ func (o *Operator) Reverse(ctx context.Context, m metadata.Mirror, execute bool)
 // former returns the mirror of the other cluster, and fills in the expressions of m.
 func (o *Operator) former(ctx context.Context, v *view, m *metadata.Mirror) (*mirror.Mirror, error) {
 	asked := *m
-	asked.Topics = cmp.Or(asked.Topics, ".*")
+	asked.Topics = cmp.Or(asked.Topics, selection.All)
 	a, err := mirror.Ask(ctx, o.Client(v.responsible), mirror.Question{Kind: mirror.AskFormer, Definition: &asked})
 	if err != nil {
 		return nil, err
@@ -113,24 +118,24 @@ func (o *Operator) former(ctx context.Context, v *view, m *metadata.Mirror) (*mi
 			words.SomeNamed("topic", mirror.NamesOf(closed), namesShown))
 	}
 	// If the other cluster has deleted its mirror, only the topics are left.
-	var quoted []string
-	for _, t := range former.Topics {
-		quoted = append(quoted, regexp.QuoteMeta(t.Name))
+	givenTopics, givenGroups := m.Topics, m.Groups
+	m.Topics = cmp.Or(former.Mirror.Topics, strings.Join(mirror.NamesOf(former.Topics), ","))
+	m.Groups = cmp.Or(former.Groups, selection.All)
+	if err := changeSelections(m, givenTopics, givenGroups); err != nil {
+		return nil, err
 	}
-	m.Topics = cmp.Or(m.Topics, former.Mirror.Topics, strings.Join(quoted, "|"))
-	m.Groups = cmp.Or(m.Groups, former.Groups)
 	m.Rate = cmp.Or(m.Rate, former.Rate)
-	matches, err := matcher(m.Topics)
+	selected, err := selection.Parse(m.Topics)
 	if err != nil {
 		return nil, err
 	}
 	// Only the operator knows whether the clients of such a topic have moved, or have stayed here.
-	if others := where(former.Topics, func(t *mirror.Topic) bool { return !matches(t.Name) }); len(others) > 0 {
+	if others := where(former.Topics, func(t *mirror.Topic) bool { return !selected.Matches(t.Name) }); len(others) > 0 {
 		o.say("Warning: The reverse leaves out %s, which the other cluster has also opened. "+
-			"If clients use such a topic there, repeat the command with --topics and an expression that also matches it.",
+			"If clients use such a topic there, repeat the command with a selection that has it.",
 			words.SomeNamed("topic", mirror.NamesOf(others), namesShown))
 	}
-	former.Topics = where(former.Topics, func(t *mirror.Topic) bool { return matches(t.Name) })
+	former.Topics = where(former.Topics, func(t *mirror.Topic) bool { return selected.Matches(t.Name) })
 	return former, nil
 }
 

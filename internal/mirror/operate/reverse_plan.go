@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
@@ -70,7 +71,7 @@ func (o *Operator) sayTrimmed(forks []fork) {
 
 // sayUnrelated names this cluster's topics that match the expression, but will not follow.
 func (o *Operator) sayUnrelated(ctx context.Context, m *metadata.Mirror, following []mirror.Topic) error {
-	matches, err := matcher(m.Topics)
+	selected, err := selection.Parse(m.Topics)
 	if err != nil {
 		return err
 	}
@@ -84,7 +85,7 @@ func (o *Operator) sayUnrelated(ctx context.Context, m *metadata.Mirror, followi
 	}
 	var unrelated []string
 	for _, t := range cluster.Topics {
-		if !source.IsInternal(&t) && matches(*t.Topic) && !follows[*t.Topic] {
+		if !source.IsInternal(&t) && selected.Matches(*t.Topic) && !follows[*t.Topic] {
 			unrelated = append(unrelated, *t.Topic)
 		}
 	}

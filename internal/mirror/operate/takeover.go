@@ -1,14 +1,14 @@
 package operate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
-	"gregor/internal/base/pattern"
+	"gregor/internal/base/selection"
 	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
@@ -22,40 +22,30 @@ const failoverPatience = 3 * time.Second
 // Takeover says which topics a promotion or a failover opens.
 type Takeover struct {
 	Mirror string
-	// Topics is a regular expression, or "" for all topics. With one, the mirror goes on.
+	// Topics is the text of a selection, or "" for all topics. With one, the mirror goes on.
 	Topics  string
 	Execute bool
 }
 
 // closedTopics returns a function that selects the topics to open.
 func (t Takeover) closedTopics() (func(*view) []mirror.Topic, error) {
-	matches, err := matcher(cmp.Or(t.Topics, ".*"))
+	selected, err := selection.Parse(t.Topics)
 	if err != nil {
 		return nil, err
 	}
 	return func(v *view) []mirror.Topic {
-		return where(v.Topics, func(t *mirror.Topic) bool { return isClosed(t) && matches(t.Name) })
+		return where(v.Topics, func(t *mirror.Topic) bool { return isClosed(t) && selected.Matches(t.Name) })
 	}, nil
 }
 
-// checkMatches refuses an expression that matches no topic of the mirror, open or not.
+// checkMatches refuses an entry that matches no topic of the mirror, open or not.
 func (t Takeover) checkMatches(v *view) error {
-	if t.Topics == "" {
-		return nil
-	}
-	matches, err := matcher(t.Topics)
-	if err == nil && !slices.ContainsFunc(mirror.NamesOf(v.Topics), matches) {
-		err = fmt.Errorf("mirror %s has no topic that matches %s; gregor mirror status lists its topics", t.Mirror, t.Topics)
+	selected, err := selection.Parse(t.Topics)
+	if unmatched := selected.Unmatched(mirror.NamesOf(v.Topics)); err == nil && len(unmatched) > 0 {
+		err = fmt.Errorf("mirror %s has no topic that matches %s; gregor mirror status lists its topics",
+			t.Mirror, strings.Join(unmatched, ", "))
 	}
 	return err
-}
-
-func matcher(topics string) (matches func(string) bool, _ error) {
-	expression, err := pattern.Parse(topics)
-	if err != nil {
-		return nil, fmt.Errorf("the expression for the topics is not valid: %w", err)
-	}
-	return expression.Compile().Matcher().Matches, nil
 }
 
 // Failover opens the topics as they are, without the source.
@@ -254,7 +244,7 @@ func (o *Operator) open(ctx context.Context, t Takeover, v *view, topics []mirro
 		return err
 	case len(topics) > 0 && t.Topics != "" && v.isDefined():
 		o.say("Opened %s.", describe(topics))
-		o.say("Remove each opened topic from the mirror's expression with gregor mirror update --topics. " +
+		o.say("Leave each opened topic out of the mirror with gregor mirror update --exclude. " +
 			"Otherwise it is copied again if it is deleted here.")
 	case len(topics) > 0:
 		o.say("Opened %s.", describe(topics))

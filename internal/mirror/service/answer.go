@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,13 +36,18 @@ func (s *Service) Needs(question *kmsg.Tags) (op kmsg.ACLOperation, isAsked bool
 }
 
 // Answer implements broker.Mirrors.
-func (s *Service) Answer(ctx context.Context, question, answer *kmsg.Tags) {
+func (s *Service) Answer(ctx context.Context, question, answer *kmsg.Tags, mayDescribe func(topic string) bool) {
 	q, err := mirror.QuestionIn(question)
 	switch {
 	case err != nil:
 		mirror.Answer{Error: err.Error()}.Put(answer)
 	case q.Kind == mirror.AskStatus:
-		s.status(q).Put(answer)
+		a := s.status(q)
+		hideOffsets(a.Mirrors, mayDescribe)
+		a.Put(answer)
+	case q.Kind == mirror.AskLogs && slices.ContainsFunc(q.Topics, func(topic string) bool { return !mayDescribe(topic) }):
+		// A reverse would take a topic that is left out of the answer for one that does not exist.
+		mirror.Answer{Error: "the user needs Describe on all topics of the mirror"}.Put(answer)
 	default:
 		s.await(ctx, q).Put(answer)
 	}

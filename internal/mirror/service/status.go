@@ -27,6 +27,27 @@ func (s *Service) status(q mirror.Question) mirror.Answer {
 	return a
 }
 
+// hideOffsets removes the offsets of the topics that a user may not describe. The topics stay, lest
+// a mirror seem to have no read-only copies, or no errors.
+func hideOffsets(mirrors []mirror.Mirror, mayDescribe func(topic string) bool) {
+	for _, m := range mirrors {
+		for _, t := range m.Topics {
+			if mayDescribe(t.Name) {
+				continue
+			}
+			for i, p := range t.Partitions {
+				t.Partitions[i] = mirror.Partition{
+					Partition: p.Partition, Leader: p.Leader, End: mirror.Unknown, Lag: mirror.Unknown, LagSeconds: p.LagSeconds,
+					Detail: mirror.PartitionDetail{Epoch: p.Detail.Epoch},
+				}
+				if p.Error != "" {
+					t.Partitions[i].Error = "it is not copied; a user with Describe on the topic sees why"
+				}
+			}
+		}
+	}
+}
+
 // progressFunc receives a partition that follows and that this broker leads.
 type progressFunc func(*mirror.Topic, *mirror.Partition, copier.Progress)
 

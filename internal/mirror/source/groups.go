@@ -47,6 +47,8 @@ type GroupQuery struct {
 	Matches func(group string) bool
 	// TopicNames resolves the ids by which newer responses name topics.
 	TopicNames map[ident.UUID]string
+	// HasTopic, unless it is nil, limits the offsets of consumer groups and their errors.
+	HasTopic func(topic string) bool
 	// RequireStable makes an offset in an open transaction an error.
 	RequireStable bool
 	// AsksForOwnCommit asks a target whether its own clients have committed for a mirrored topic.
@@ -135,7 +137,7 @@ func FetchOffsets(ctx context.Context, coordinator kmsg.Requestor, groups []Grou
 	}
 	for _, answer := range resp.Groups {
 		if g := byName[answer.Group]; g != nil {
-			g.take(&answer, q.TopicNames)
+			g.take(&answer, q)
 		}
 	}
 }
@@ -158,18 +160,22 @@ func (g *Group) permission() string {
 	return "Describe on group " + words.Printable(g.Name, maxTextBytes)
 }
 
-func (g *Group) take(answer *kmsg.OffsetFetchResponseGroup, topicNames map[ident.UUID]string) {
+func (g *Group) take(answer *kmsg.OffsetFetchResponseGroup, q GroupQuery) {
 	needs := g.permission()
 	g.HasOwnCommit = wire.HasOwnUse(&answer.UnknownTags)
 	g.Err = Refusal(answer.ErrorCode, nil, needs)
 	for _, t := range answer.Topics {
+		topic := cmp.Or(t.Topic, q.TopicNames[t.TopicID])
+		if q.HasTopic != nil && topic != "" && !q.HasTopic(topic) {
+			continue
+		}
 		for _, p := range t.Partitions {
 			g.Err = cmp.Or(g.Err, Refusal(p.ErrorCode, nil, needs))
 			if p.ErrorCode != 0 || p.Offset < 0 {
 				continue
 			}
 			commit := Commit{Offset: p.Offset}
-			commit.Topic, commit.Partition = cmp.Or(t.Topic, topicNames[t.TopicID]), p.Partition
+			commit.Topic, commit.Partition = topic, p.Partition
 			if p.Metadata != nil {
 				commit.Metadata = *p.Metadata
 			}

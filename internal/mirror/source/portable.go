@@ -18,7 +18,7 @@ import (
 )
 
 // Portable returns the properties that the brokers store for the file at path. notes are sentences
-// for the user.
+// for the user, also after an error, whose cause they may name.
 //
 // The brokers do not have the files of this machine, so stores become PEM text, and a JAAS file
 // becomes sasl.jaas.config. References to config providers stay, for the brokers to resolve, unless
@@ -35,7 +35,7 @@ func Portable(path string, java jvm.Options) (props map[string]string, notes []s
 	config.AddJava(c.local, java)
 	for _, step := range []func() error{c.choose, c.checkJava, c.inlineStores, c.inlineLogin, c.noteBrokerNeeds, c.try} {
 		if err := step(); err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", path, err)
+			return nil, c.notes, fmt.Errorf("%s: %w", path, err)
 		}
 	}
 	return c.stored, c.notes, nil

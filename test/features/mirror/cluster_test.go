@@ -44,9 +44,18 @@ func following(t *testing.T, records string, ofTarget ...string) (source, target
 	return source, target
 }
 
-func (c *cluster) follow(source *cluster) {
+func (c *cluster) follow(source *cluster, options ...string) {
 	c.T.Helper()
-	c.Run("mirror create dr --topics .* --groups .* --source " + source.Addr)
+	c.Run("mirror create dr --topics .* --source " + source.Addr + " " + strings.Join(options, " "))
+}
+
+// awaitFailure repeats a line until it ends with the exit code 1, and prints all of want.
+func (c *cluster) awaitFailure(line string, want ...string) {
+	c.T.Helper()
+	kit.Eventually(c.T, func() error {
+		_, err := c.Try(1, line, want...)
+		return err
+	})
 }
 
 // status has the fields of gregor mirror status --json that programs can rely on.
@@ -73,7 +82,8 @@ func (c *cluster) awaitTopic(topic, what string, holds func(state string, partit
 	c.T.Helper()
 	kit.Eventually(c.T, func() error {
 		var s status
-		output := c.Run("mirror status --json")
+		result, _ := c.Try(0, "mirror status --json") // The exit code is 1 while there is an error.
+		output := result.Stdout
 		kit.Must(c.T, json.Unmarshal([]byte(output), &s))
 		for _, m := range s.Mirrors {
 			for _, t := range m.Topics {

@@ -71,10 +71,10 @@ func TestAGroupWithoutACoordinatorHoldsUpOnlyItsOwnACLs(t *testing.T) {
 	kit.Must(t, nodes.Node(3).Stop())
 	source.Run("acls --remove --force --allow-principal User:alice " + permissions)
 	awaitRevoked(served)
-	target.Await("mirror status", "the ACLs of group "+orphaned+" are not changed")
+	target.awaitFailure("mirror status", "the ACLs of group "+orphaned+" are not changed")
 	target.Run("acls --list", orphaned)
 	source.commit(orphaned, "orders", 0)
-	target.Await("mirror promote dr", "its partition of __consumer_offsets has no leader here")
+	target.awaitFailure("mirror promote dr", "its partition of __consumer_offsets has no leader here")
 	nodes.Node(3).Restart(t)
 	awaitRevoked(orphaned)
 }

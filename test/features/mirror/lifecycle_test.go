@@ -265,7 +265,7 @@ func TestSlipsAreRefusedWithTheirCause(t *testing.T) {
 		"mirror create --topics .*" + from:                                               "name of the mirror is missing",
 		"mirror create a.b --topics .*" + from:                                           "letters, digits",
 		"mirror create two --topics a.txt b.txt" + from:                                  "in quotes",
-		"mirror create two --topics (" + from:                                            "expression for the topics",
+		"mirror create two --topics (" + from:                                            "is not valid",
 		"mirror create two --topics .* --rate fast" + from:                               "not a rate",
 		"mirror create two --topics .* --source-config missing" + from:                   "missing",
 		"mirror create two --topics .* --source nowhere":                                 "nowhere",
@@ -322,7 +322,7 @@ func TestAMirrorThatGetsATopicDuringItsDeletionGoesOn(t *testing.T) {
 func TestACopyThatNoLongerMatchesIsPromotedWhole(t *testing.T) {
 	t.Parallel()
 	source, target := following(t, "a")
-	target.Run("mirror update dr --topics payments")
+	target.Run("mirror update dr --exclude orders")
 	source.Run("topics --alter --topic orders --partitions 2")
 	source.commit("billing", "orders", 1)
 	target.Run("mirror promote dr --execute", "Opened 1 topic with 2 partitions")

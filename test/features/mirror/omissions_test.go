@@ -118,12 +118,12 @@ func TestAReverseNamesTheTopicsThatHaveLeftTheExpression(t *testing.T) {
 	t.Parallel()
 	main, standby := following(t, "a")
 	standby.Run("mirror failover dr --topics orders --execute")
-	standby.Run("mirror update dr --topics payments")
+	standby.Run("mirror update dr --exclude orders")
 	standby.Run("mirror failover dr --execute")
 	standby.Produce("orders", "b")
 	main.Run("mirror reverse dr --execute --source "+standby.Addr, "The reverse leaves out topic orders")
 	main.Produce("orders", "own")
-	main.Run("mirror reverse dr --topics orders|payments --execute --source "+standby.Addr, "Set 1 record aside")
+	main.Run("mirror reverse dr --topics orders --exclude other --execute --source "+standby.Addr, "Set 1 record aside")
 	main.wantRecords("orders", "0:a 1:b")
 }
 
@@ -230,7 +230,7 @@ func TestThePlanOfAPromotionChecksAllPartitionsAnew(t *testing.T) {
 	source.produceLarge("orders")
 	target.Await("get-offsets --topic orders --time earliest", "orders:0:1")
 	source.Run("configs --alter --topic orders --add-config retention.bytes=-1")
-	target.Run("mirror promote dr", "It would be refused now: the source keeps older records of topic orders")
+	target.Fails("mirror promote dr", "would be refused now: the source keeps older records of topic orders")
 }
 
 // The copy is large only because its cleaner has not run.

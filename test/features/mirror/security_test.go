@@ -100,7 +100,7 @@ func TestTheLoginForTheSourceStaysSecretAndCanChange(t *testing.T) {
 	source.Run("topics --create --topic orders")
 	source.Produce("orders", "a")
 	source.grant("--topic orders --operation Read --operation DescribeConfigs")
-	create := "mirror create dr --topics orders --source " + asAlice.Addr + " --source-config "
+	create := "mirror create dr --topics orders --no-groups --no-acls --source " + asAlice.Addr + " --source-config "
 	target.Fails(create+loginFile(t, "wrong"), "password")
 	shown := target.Run(create + loginFile(t, password))
 	target.awaitEnd("orders", 1)
@@ -147,7 +147,7 @@ func TestThePasswordCanStayInAFileOfTheBrokers(t *testing.T) {
 	source.grant("--topic orders --operation Read --operation DescribeConfigs")
 	target := start(t, "config.providers=file", "config.providers.file.param.allowed.paths="+secrets,
 		"config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider")
-	create := "mirror create dr --topics orders --source " + asAlice.Addr + " --source-config "
+	create := "mirror create dr --topics orders --no-groups --no-acls --source " + asAlice.Addr + " --source-config "
 	elsewhere := filepath.Join(t.TempDir(), "secrets")
 	kit.Must(t, os.WriteFile(elsewhere, []byte("source="+password+"\n"), 0o600))
 	target.Fails(create+loginFile(t, "${file:"+elsewhere+":source}"), "cannot resolve")
@@ -166,9 +166,9 @@ func TestATopicThatTakesTheNameOfACopyDoesNotGetItsACLs(t *testing.T) {
 	source.Run("acls --add --deny-principal User:carol --topic orders --operation Read")
 	source.Run("topics --create --topic orders")
 	target.Await("acls --list --topic orders", "User:carol")
-	target.Await("mirror status", "topic orders cannot be created here")
+	target.awaitFailure("mirror status", "topic orders cannot be created here")
 
-	target.Run("mirror update dr --topics payments")
+	target.Run("mirror update dr --exclude orders")
 	target.Run("topics --create --topic orders --replication-factor 1")
 	if listed := target.Run("acls --list --topic orders", "User:bob"); strings.Contains(listed, "User:alice") {
 		t.Errorf("the source's reader may read a topic of the target:\n%s", listed)
@@ -205,9 +205,9 @@ func TestTheACLsOfAnOpenTopicOutliveIt(t *testing.T) {
 	source.grant("--topic orders --operation Write")
 	target.follow(source)
 	target.Run("mirror failover dr --topics orders --execute")
-	target.Run("mirror update dr --topics payments")
+	target.Run("mirror update dr --exclude orders")
 	target.Run("topics --delete --topic orders")
-	target.Run("mirror create dr --topics payments --groups .* --source " + source.Addr) // That waits for a round.
+	target.follow(source, "--exclude orders") // That waits for a round.
 	target.Run("acls --list --topic orders", "User:alice")
 }
 
@@ -224,14 +224,14 @@ func TestANewCopyIsNeverOpenToEverybody(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
 	target, _ := startSecured(t, "default.replication.factor=2", opensUnguardedTopics)
-	target.follow(source)
+	target.follow(source, "--no-acls")
 	source.grant("--topic orders --operation Read")
 	source.Run("topics --create --topic orders")
 	target.Await("acls --list --topic orders", "DENY")
 
 	t.Log("the placeholder goes as soon as the copy exists")
 	other, _ := startSecured(t, opensUnguardedTopics)
-	other.follow(source)
+	other.follow(source, "--no-acls")
 	if listed := other.Run("acls --list --topic orders", "User:alice"); strings.Contains(listed, "DENY") {
 		t.Errorf("the copy has more than the source's ACL:\n%s", listed)
 	}
@@ -244,7 +244,7 @@ const opensUnguardedTopics = "allow.everyone.if.no.acl.found=true"
 func followGuardedTopic(t *testing.T, settings ...string) (target, alice *cluster) {
 	source, _ := startSecured(t)
 	target, alice = startSecured(t, append(settings, opensUnguardedTopics)...)
-	target.follow(source)
+	target.follow(source, "--no-acls")
 	source.Run("acls --add --allow-principal User:bob --topic orders --operation Read")
 	source.Run("topics --create --topic orders")
 	return target, alice
@@ -277,7 +277,7 @@ func TestThePlaceholderDoesNotCloseATopicOfTheTargetsOwn(t *testing.T) {
 	t.Parallel()
 	target, alice := followGuardedTopic(t, "default.replication.factor=2") // The copy never comes.
 	target.Await("acls --list --topic orders", "DENY")
-	target.Run("mirror update dr --topics payments")
+	target.Run("mirror update dr --exclude orders")
 	target.Run("topics --create --topic orders --replication-factor 1")
 	alice.Await("topics --list", "orders")
 }
@@ -311,11 +311,11 @@ func TestThePlaceholderDoesNotCloseARestoredTopicOfTheTargetsOwn(t *testing.T) {
 	target, alice := startSecured(t, "deleted.topic.retention.ms=3600000", "default.replication.factor=2", opensUnguardedTopics)
 	target.Run("topics --create --topic orders --replication-factor 1")
 	restore := target.deleteForRestore()
-	target.follow(source)
+	target.follow(source, "--no-acls")
 	source.Run("acls --add --allow-principal User:bob --topic orders --operation Read")
 	source.Run("topics --create --topic orders")
 	target.Await("acls --list --topic orders", "DENY")
-	target.Run("mirror update dr --topics payments")
+	target.Run("mirror update dr --exclude orders")
 	target.Run(restore)
 	alice.Await("topics --list", "orders")
 }
@@ -332,16 +332,14 @@ func TestTheRestoredCopyOfAnOpenSourceOpensAgain(t *testing.T) {
 	alice.Await("topics --list", "orders")
 }
 
-func TestCreateWarnsThatACopyWithoutACLsIsOpen(t *testing.T) {
+func TestCreateRefusesIfACopyWithoutACLsIsOpen(t *testing.T) {
 	t.Parallel()
 	source, _ := startSecured(t)
 	target, _ := startSecured(t, opensUnguardedTopics)
-	target.Run("mirror create dr --topics .* --source "+source.Addr, "everybody can use a copy that has no ACL")
+	target.Fails("mirror create dr --topics .* --source "+source.Addr, "everybody can use a copy that has no ACL", "--no-acls")
 
 	t.Log("a source without an authorizer is open too")
-	if said := target.Run("mirror create other --topics x --source " + start(t).Addr); strings.Contains(said, "everybody") {
-		t.Errorf("the command warns without a reason:\n%s", said)
-	}
+	target.follow(start(t))
 }
 
 // The target's group reads only the copy, and is idle. The source has no offsets for the name, so

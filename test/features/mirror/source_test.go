@@ -22,7 +22,7 @@ func TestADeletedOrRecreatedSourceTopicLeavesTheCopyAlone(t *testing.T) {
 	source.Produce("orders", "x y z")
 	target.awaitError("orders", "created again")
 	target.Fails("mirror promote dr --execute", "orders-0")
-	target.Run("mirror status", "Error: partition orders-0")
+	target.Fails("mirror status", "Error: partition orders-0")
 	target.follow(source) // That waits for a round which compares all settings.
 	target.Run("topics --describe --topic orders", "retention.ms=604800000")
 	target.wantRecords("orders", "0:a 1:b")
@@ -114,6 +114,7 @@ func TestATopicOfTheTargetKeepsItsName(t *testing.T) {
 func TestAClientDoesNotCreateATopicThatAMirrorExpects(t *testing.T) {
 	t.Parallel()
 	source, target := start(t), start(t, "auto.create.topics.enable=true")
+	source.Run("topics --create --topic order")
 	target.Run("mirror create dr --topics order.* --source " + source.Addr)
 	client := target.Client(kgo.AllowAutoTopicCreation(), kgo.UnknownTopicRetries(0))
 	refusal := client.ProduceSync(kit.Context(t), kit.NewRecord("orders", "early")).FirstErr()
@@ -124,7 +125,7 @@ func TestAClientDoesNotCreateATopicThatAMirrorExpects(t *testing.T) {
 	kit.Produce(t, client, kit.NewRecord("own", "a"))
 	source.Run("topics --create --topic orders")
 	target.awaitEnd("orders", 0)
-	_, err := target.Try(2, "migrate check --to apache", "would accept writes to topic orders")
+	_, err := target.Try(2, "migrate check --to apache", "would accept writes to topics order, orders")
 	kit.Must(t, err)
 
 	target.Run("mirror failover dr --execute")

@@ -46,7 +46,7 @@ func TestThePasswordOfAMirrorIsInNothingThatOperatorsPassOn(t *testing.T) {
 
 	at := "--bootstrap-server=" + n.Addr
 	outputs := map[string]string{
-		"the status":   kit.MustTool(t, "mirror", "status", at, "--json"),
+		"the status":   kit.MustGet(kit.TryTool(t, "", []string{"mirror", "status", at, "--json"}, 1, "orders")).Stdout,
 		"the defaults": kit.MustTool(t, "configs", at, "--describe", "--entity-type", "brokers", "--entity-default"),
 		"the settings": kit.MustTool(t, "configs", at, "--describe", "--entity-type", "brokers", "--all"),
 		"the doctor":   kit.Tool(kit.Context(t), t, "", "doctor", at, "--interval-ms", "1", "--bundle", bundle).Stdout,

@@ -26,7 +26,7 @@ func (n node) mirror(verb string, options ...string) {
 }
 
 func mirrorAnEmptyCluster(target node) {
-	target.mirror("create", "--source", kit.Start(target.t, kit.Options{Ours: true}).Addr, "--topics", "none")
+	target.mirror("create", "--source", kit.Start(target.t, kit.Options{Ours: true}).Addr, "--topics", ".*")
 }
 
 // mirrored is a target whose mirror "dr" copies the topic "orders" of a source.

@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/admin/balance/run"
 	"gregor/internal/base/clock"
+	"gregor/internal/base/selection"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 	"gregor/internal/mirror/operate"
@@ -183,7 +184,7 @@ func (w *mirrorWorld) definition() metadata.Mirror {
 	for _, m := range w.source.brokers() {
 		addresses = append(addresses, m.brokerAddress())
 	}
-	return operate.Change{Source: new(strings.Join(addresses, ",")), Topics: new(`t\d+`), Groups: new(readersGroup)}.Define(mirrorName)
+	return operate.Change{Source: new(strings.Join(addresses, ",")), Topics: new(`t\d+`), Groups: new(selection.All)}.Define(mirrorName)
 }
 
 func (w *mirrorWorld) create() {
@@ -196,7 +197,7 @@ func (w *mirrorWorld) create() {
 // be free again.
 func (w *mirrorWorld) createAndDeleteEmpty() {
 	m := w.definition()
-	m.Topics = "none"
+	m.Topics = selection.None
 	w.run(mirrorCommand{name: "create", execute: func(ctx context.Context, o *operate.Operator) error { return o.Create(ctx, m) }})
 	w.run(deleteCommand)
 }

@@ -39,8 +39,8 @@ var mirrors = []mutation{{
 }, {
 	name: "a takeover of some topics opens all",
 	file: "mirror/operate/takeover.go",
-	old:  "isClosed(t) && matches(t.Name)",
-	new:  "isClosed(t) && matches != nil",
+	old:  "isClosed(t) && selected.Matches(t.Name)",
+	new:  "isClosed(t) && selected.String() != \"-\"",
 	pkg:  "test/features/mirror",
 	test: "TestTopicsCanMoveOneByOne",
 }, {
@@ -52,9 +52,9 @@ var mirrors = []mutation{{
 	test: "TestAMirrorOfAMirrorFollowsThroughAPromotion",
 }, {
 	name: "an empty expression opens all topics",
-	file: "cli/mirror/mirror.go",
-	old:  `topics.Seen() && topics.Value() == ""`,
-	new:  "false",
+	file: "base/selection/options.go",
+	old:  `if entry == "" {`,
+	new:  "if false {",
 	pkg:  "test/features/mirror",
 	test: "TestSlipsAreRefusedWithTheirCause",
 }, {

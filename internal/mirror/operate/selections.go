@@ -1,0 +1,53 @@
+package operate
+
+import (
+	"cmp"
+	"errors"
+
+	"gregor/internal/base/selection"
+	"gregor/internal/metadata"
+	"gregor/internal/mirror"
+)
+
+// changeSelections puts the parts that a command has given into the selections of m.
+func changeSelections(m *metadata.Mirror, givenTopics, givenGroups string) (err error) {
+	if m.Topics, err = changeSelection(m.Topics, givenTopics); err != nil {
+		return err
+	}
+	m.Groups, err = changeSelection(m.Groups, givenGroups)
+	return err
+}
+
+func changeSelection(stored, given string) (string, error) {
+	before, err := selection.Parse(stored)
+	change, changeErr := selection.Parse(given)
+	if err := errors.Join(err, changeErr); err != nil {
+		return "", err
+	}
+	after, err := before.Change(change)
+	return after.String(), err
+}
+
+// joined returns m as it is stored. Brokers of every release find the same names in a joined
+// selection, or refuse it. So no rolling upgrade or rollback makes a mirror copy something else.
+func joined(m metadata.Mirror) (metadata.Mirror, error) {
+	topics, err := selection.Parse(m.Topics)
+	groups, groupsErr := selection.Parse(m.Groups)
+	m.Topics, m.Groups = topics.Joined(), groups.Joined()
+	return m, errors.Join(err, groupsErr)
+}
+
+// checkUnmatched refuses a list that a command has given, if one of its entries matches nothing at
+// the source. What was stored before may outlive its topics and groups.
+func checkUnmatched(probe *mirror.Probe, givenTopics, givenGroups string) error {
+	check := func(noun, given string, unmatched []string) error {
+		if s, err := selection.Parse(given); err != nil || len(s.Entries()) == 0 {
+			return err
+		}
+		return selection.NoMatch(noun, unmatched)
+	}
+	return cmp.Or(
+		check("topic of the source", givenTopics, probe.UnmatchedTopics),
+		check("group of the source", givenGroups, probe.UnmatchedGroups),
+	)
+}
