@@ -196,7 +196,7 @@ func (r *round) probeSchemas(ctx context.Context) error {
 	topic := r.target.schemasTopic()
 	if slices.Contains(r.taken, topic) {
 		return fmt.Errorf("this cluster has schemas of its own in topic %s, whose ids mean other schemas at the source. "+
-			"Use a cluster without schemas, or add --exclude %s", topic, topic)
+			"Use a cluster without schemas, or leave that topic out with --exclude", topic)
 	}
 	if !r.importsSchemas() {
 		return nil
