@@ -81,7 +81,7 @@ func build(flags *tool.Flags) tool.Action {
 			"--execute. Data that a recovery may still need is kept. The node may be running.")
 	o.connection = client.NewConnection(flags)
 	o.connection.NotWith(o.config, o.override, o.from, o.export, o.removeSetAside)
-	o.topic = o.String("topic", "name", "With --bootstrap-server: elect leaders only for the partitions of this topic.")
+	o.topic = o.Topics("With --bootstrap-server: elect leaders only for the partitions of these topics.")
 	o.partition = o.Int("partition", "number", "With --topic: only this partition.")
 	o.execute = o.Switch("execute",
 		"Carry the plan out, and accept the losses that it lists. Without this option nothing is changed. If the command "+
@@ -98,12 +98,10 @@ func (o *options) check() error {
 		return tool.Usagef("give either --config FILE or --bootstrap-server HOST:PORT")
 	case o.partition.Seen() && !o.topic.Seen():
 		return tool.Usagef("--partition needs --topic")
-	case o.topic.Seen() && o.topic.Value() == "":
-		return tool.Usagef("--topic needs the name of a topic")
 	}
 	for _, excluded := range [][]*tool.Flag{
 		{bootstrap, o.override, o.from, o.prefer, o.withStrays, o.stopRetention, o.stopCompaction, o.export, o.removeSetAside},
-		{o.config, o.connection.Config, o.topic},
+		{o.config, o.connection.Config, o.topic, o.Lookup("exclude")},
 		{o.confirmRetention, bootstrap, o.stopRetention, o.stopCompaction, o.export, o.removeSetAside},
 		{o.export, o.from, o.prefer, o.withStrays, o.stopRetention, o.stopCompaction, o.removeSetAside},
 		{o.removeSetAside, o.from, o.prefer, o.withStrays, o.stopRetention, o.stopCompaction},
@@ -164,7 +162,11 @@ func (o *options) elect(ctx context.Context, io tool.IO) error {
 	if err != nil {
 		return err
 	}
-	e := recovery.ElectionOptions{Topic: o.topic.Value()}
+	selected, err := o.topic.Selection()
+	if err != nil {
+		return err
+	}
+	e := recovery.ElectionOptions{Topic: selected.String()}
 	if e.Bootstrap, err = client.ParseBootstrap(o.connection.Bootstrap.Value()); err != nil {
 		return err
 	}

@@ -49,8 +49,8 @@ func buildRestore(f *tool.Flags) tool.Action {
 		replicas: f.Int("replication-factor", "replicas",
 			"Give each partition this many replicas, instead of as many as it had. Use this if the new cluster has fewer brokers."),
 		set: f.String("set", "key=value",
-			"Give each restored topic this setting. If retention would at once delete more than half of a topic, the restore "+
-				"refuses until you decide with this option, for example with retention.ms=-1. May be given several times.").Repeatable(),
+			"Give each restored topic this setting. A retention that you give here applies even if it deletes restored "+
+				"records. Otherwise such a topic gets an unlimited one. May be given several times.").Repeatable(),
 		withGaps: f.Switch("with-gaps",
 			"The restore refuses if segments are missing in the middle of a partition. With this option it restores all "+
 				"segments that are left, and you must move consumers past each gap. Missing segments cannot be added later."),

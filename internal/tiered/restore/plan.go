@@ -14,8 +14,8 @@ import (
 
 // Options select the data to restore, and override saved settings.
 type Options struct {
-	// Topics lists the names or ids of the topics to restore, which may include deleted topics. If
-	// it is empty, all topics that were not deleted are restored.
+	// Topics is the list of a selection; see [selection.Selection.List]. A name or an id also restores
+	// a deleted topic. If it is empty, all topics that were not deleted are restored.
 	Topics      []string
 	LocalTopics bool              // topics without tiered storage are created too, empty
 	Replicas    int16             // replication factor; 0 keeps each topic's old value

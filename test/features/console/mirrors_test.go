@@ -23,7 +23,8 @@ func TestAMirrorShowsItsLagAndErrorsAndCanBePaused(t *testing.T) {
 	kit.CreateTopic(t, s.Addr, "own", 1)
 	producer := kit.Client(t, source.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	groups := regexp.QuoteMeta(markup)
-	kit.MustTool(t, "mirror", "create", "dr", "--bootstrap-server", s.Addr, "--source", source.Addr, "--topics", "o.*", "--groups", groups)
+	kit.MustTool(t, "mirror", "create", "dr", "--bootstrap-server", s.Addr, "--source", source.Addr,
+		"--topics", "o.*", "--exclude-groups", groups)
 	b.see("#mirrors", "dr following "+source.Addr+" 1 0 0s 1 warning")
 	b.review("mirrors")
 	b.follow("dr")

@@ -36,7 +36,7 @@ func mirrors(ctx context.Context, r *Request, p *view.Page) error {
 	if len(all) == 0 {
 		list.Note = "A mirror copies topics of another Kafka cluster to this one with the same offsets, " +
 			"so that this cluster can take over. This command creates one:"
-		list.Code = "gregor mirror create NAME --bootstrap-server THIS_CLUSTER --source OTHER_CLUSTER --topics '.*' --groups '.*'"
+		list.Code = "gregor mirror create NAME --bootstrap-server THIS_CLUSTER --source OTHER_CLUSTER --topics '.*'"
 	}
 	p.Add(list)
 	return nil
@@ -102,7 +102,7 @@ func mirrorFacts(m *mirror.Mirror) []view.Fact {
 		view.NewFact("Behind", total.behindCell()),
 		view.NewFact("Rate limit of each broker", view.Text(rate)),
 		view.NewFact("Topics that match", view.Text(m.Mirror.Topics)),
-		view.NewFact("Groups that match", view.Text(cmp.Or(m.Groups, "none"))),
+		view.NewFact("Groups that match", view.Text(m.Groups)),
 	}
 	if m.OffsetsCopiedMs > 0 {
 		age := max(time.Since(time.UnixMilli(m.OffsetsCopiedMs)), 0)
