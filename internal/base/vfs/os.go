@@ -5,6 +5,14 @@ import (
 	"os"
 )
 
+// Data has records, SCRAM keys and stored passwords, so other users of the machine get no access,
+// whatever the umask is. The group may read, because a container's volume is often shared through
+// it. Files need the mode too, because they may be in a directory that somebody else has created.
+const (
+	fileMode = 0o640
+	dirMode  = 0o750
+)
+
 // OS is the operating system's file system.
 type OS struct{}
 
@@ -39,7 +47,7 @@ func (OS) Open(name string) (File, error) { return newOSFile(openFile(name, os.O
 
 // OpenWrite implements FS.
 func (OS) OpenWrite(name string) (File, error) {
-	return newOSFile(openFile(name, os.O_RDWR|os.O_CREATE, 0o644))
+	return newOSFile(openFile(name, os.O_RDWR|os.O_CREATE, fileMode))
 }
 
 // Reopen implements FS.
@@ -47,7 +55,7 @@ func (OS) Reopen(name string) (File, error) { return newOSFile(openFile(name, os
 
 // Create implements FS.
 func (OS) Create(name string) (File, error) {
-	return newOSFile(openFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644))
+	return newOSFile(openFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, fileMode))
 }
 
 // RemoveAll implements FS.
@@ -57,10 +65,10 @@ func (OS) RemoveAll(name string) error { return os.RemoveAll(systemPath(name)) }
 func (OS) MkdirAll(name string) error {
 	name = systemPath(name)
 	// Usually the parent exists, so try one mkdir before os.MkdirAll examines the whole path.
-	if os.Mkdir(name, 0o755) == nil {
+	if os.Mkdir(name, dirMode) == nil {
 		return nil
 	}
-	return os.MkdirAll(name, 0o755)
+	return os.MkdirAll(name, dirMode)
 }
 
 // Stat implements FS.
