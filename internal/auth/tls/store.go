@@ -91,13 +91,20 @@ func (s Settings) verifiesPeers(usage x509.ExtKeyUsage) bool {
 	return usage != x509.ExtKeyUsageClientAuth || auth != "" && auth != "none"
 }
 
-// checkNoTrustStore is called if no trust store is configured, which means trusting all of the
-// system's CAs. Like Kafka, it returns an error if this looks like a mistake, for example because
-// ssl.truststore.location is set but empty. A server that requests no client certificates is
+// checkNoTrustStore is called if no trust store is configured, which means trusting Java's store or
+// all of the system's CAs. Like Kafka, it returns an error if this looks like a mistake, for example
+// because ssl.truststore.location is set but empty. A server that requests no client certificates is
 // exempt.
+//
+// Unlike Kafka, a server never trusts the system's CAs for its clients. Everybody can get a
+// certificate from one of them, and a client's certificate is not checked against a host name.
 func (s Settings) checkNoTrustStore(usage x509.ExtKeyUsage) error {
 	if !s.verifiesPeers(usage) {
 		return nil
+	}
+	if usage == x509.ExtKeyUsageClientAuth && s.text(javaTrustStore.path) == "" {
+		return errors.New("ssl.truststore.location is empty or not set, so ssl.client.auth would admit the certificates of every " +
+			"public authority; set it to the file with the authorities of your clients")
 	}
 	for _, key := range []string{"ssl.truststore.location", "ssl.truststore.certificates"} {
 		if _, set := s(key); set {

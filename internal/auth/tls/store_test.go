@@ -64,10 +64,14 @@ func TestNoFallbackToTheSystem(t *testing.T) {
 		}
 		all["ssl.client.auth"] = "requested"
 		_, serverErr := NewServer(Properties(all), slog.New(slog.DiscardHandler))
-		for _, err := range []error{clientErr, serverErr} {
-			if err == nil || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("%v: the error is %v, want %q", c.settings, err, c.want)
-			}
+		if clientErr == nil || !strings.Contains(clientErr.Error(), c.want) {
+			t.Errorf("%v: the client's error is %v, want %q", c.settings, clientErr, c.want)
+		}
+		if c.unused {
+			c.want = "ssl.truststore.location is empty or not set"
+		}
+		if serverErr == nil || !strings.Contains(serverErr.Error(), c.want) {
+			t.Errorf("%v: the server's error is %v, want %q", c.settings, serverErr, c.want)
 		}
 	}
 }

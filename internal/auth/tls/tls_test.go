@@ -139,7 +139,7 @@ func TestWrongSettingsAreRefusedByName(t *testing.T) {
 		{props("ssl.keystore.certificate.chain", read(t, "ca.pem"), "ssl.keystore.key", read(t, "server.pem")),
 			"does not belong to the certificate"},
 		{props("ssl.keystore.location", file("trust.jks"), "ssl.keystore.password", "secret"), "it holds no private key"},
-		{props("ssl.client.auth", "yes"), "must be none, requested or required"},
+		{props("ssl.client.auth", "yes", "ssl.truststore.type", "PEM", "ssl.truststore.location", file("ca.pem")), "must be none, requested or required"},
 		{props("ssl.enabled.protocols", "TLSv1"), "TLSv1 is not supported"},
 		{props("ssl.cipher.suites", "TLS_FOO"), "TLS_FOO is not known"},
 		{props("ssl.cipher.suites", "TLS_AES_128_GCM_SHA256", "ssl.enabled.protocols", "TLSv1.2"), "no suite of the protocols"},

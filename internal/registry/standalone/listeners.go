@@ -55,7 +55,7 @@ func readTLS(p *reader, listener string, java map[string]string) map[string]stri
 		for key := range p.values {
 			name, ok := strings.CutPrefix(key, prefix)
 			// Empty values are Confluent's defaults. But an empty trust store usually comes from an
-			// unset variable, and without the setting all authorities of the system are trusted.
+			// unset variable, and without the setting Java's trust store would count.
 			isSet := p.values[key] != "" || name == "ssl.truststore.location" || name == "ssl.truststore.certificates"
 			if ok && isSet && strings.HasPrefix(name, "ssl.") && config.Lookup(config.ScopeBroker, name) != nil {
 				ssl[name] = p.text(key)
