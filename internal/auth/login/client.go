@@ -78,6 +78,9 @@ func NewClient(v *config.Values, listener, mechanism string) (*Client, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := oauth.Settings(s.lookup).CheckAddresses(v.Static()); err != nil {
+			return nil, fmt.Errorf("listener %s: %w", listener, err)
+		}
 		tokens, err := oauth.NewSource(s.lookup, options)
 		if err != nil {
 			return nil, fmt.Errorf("listener %s: %w", listener, err)

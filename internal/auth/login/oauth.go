@@ -18,6 +18,9 @@ func (s settings) tokenChecker(found jaas, err error) (*oauth.Checker, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := s.forChecker().CheckAddresses(s.v.Static()); err != nil {
+		return nil, err
+	}
 	checker, err := oauth.NewChecker(s.forChecker(), options)
 	if err != nil {
 		return nil, err

@@ -12,11 +12,33 @@ import (
 
 // These Java system properties list the URLs and files that the OAuth settings may refer to. A user
 // who may alter broker settings at run time cannot change system properties, and so cannot bypass
-// the lists. If no list is set, everything is allowed.
+// the lists. For a node without a list, see [Settings.CheckAddresses].
 const (
 	AllowedURLs  = "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 	allowedFiles = "org.apache.kafka.sasl.oauthbearer.allowed.files"
 )
+
+// CheckAddresses returns an error if the settings have an address that no allow list covers, and
+// that is not in the node's properties file either. Such an address was set at run time. The node
+// would trust the keys there, or send its own secret there.
+func (s Settings) CheckAddresses(file map[string]string) error {
+	if _, set := s(AllowedURLs); set {
+		return nil
+	}
+	_, listsFiles := s(allowedFiles)
+	for _, name := range []string{keysURL, tokenURL} {
+		address := s.get(name)
+		isAllowed := address == "" || listsFiles && strings.HasPrefix(address, "file:")
+		for key, value := range file {
+			isAllowed = isAllowed || strings.HasSuffix(key, name) && strings.TrimSpace(value) == address
+		}
+		if !isAllowed {
+			return fmt.Errorf("%s names an address that is not in the node's properties file; set it there, or add it to the list %s there",
+				name, AllowedURLs)
+		}
+	}
+	return nil
+}
 
 // address parses the http, https or file URL in the named setting, and checks it against the allow
 // lists.
