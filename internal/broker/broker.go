@@ -194,6 +194,7 @@ func New(o Options) *Broker {
 		MaxConnections: logdirs.MaxConnections, // leaves file descriptors for the logs
 		NewState:       func() any { return new(connState) },
 		Login:          b.loginsFrom(o.Logins),
+		IsDeleted:      deletedIn(o.Logins),
 		Authorize:      b.beforeHandler(),
 		OnLogin:        b.onLogin(),
 		IsFromNode:     b.recognizeNodes(),

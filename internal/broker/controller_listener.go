@@ -83,9 +83,10 @@ func NewController(o ControllerOptions) *ControllerListener {
 	l.apiKeys = apiKeysOf(l.table, false)
 	l.apiKeysWithOld = apiKeysOf(l.table, true)
 	l.enveloped = l.table
+	logins := login.NewTable(o.Config, o.Logins, l.log)
 	l.server = server.New(server.Options{
 		Config: o.Config, APIs: l.table, MaxConnections: logdirs.MaxConnections,
-		Login: l.loginsFrom(login.NewTable(o.Config, o.Logins, l.log)), Authorize: l.beforeHandler(),
+		Login: l.loginsFrom(logins), IsDeleted: deletedIn(logins), Authorize: l.beforeHandler(),
 		OnLogin: l.onLogin(), IsFromNode: l.recognizeNodes(),
 		Quota: workQuota{l.quotas.worked, l.now}, Logger: l.log,
 	})

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"gregor/internal/auth/acl"
@@ -52,6 +53,8 @@ type node struct {
 	// offered.
 	keysFor func(keys []kmsg.ApiVersionsResponseApiKey, software, clientID string) []kmsg.ApiVersionsResponseApiKey
 	server  *server.Server
+	// credentials is the image of the last change of users or tokens, or nil.
+	credentials atomic.Pointer[metadata.Image]
 
 	askNodes         AskNodes
 	activeController func() int32                  // nil on controller listeners

@@ -4,11 +4,12 @@ import (
 	"gregor/internal/metadata"
 )
 
-// QuotaPublisher applies changes of the client quotas in the metadata to a broker or controller
-// listener.
+// QuotaPublisher applies changes of the clients' quotas and credentials in the metadata to a broker
+// or controller listener.
 type QuotaPublisher struct {
 	Server interface { // a [Broker] or a [ControllerListener]
 		SetQuotas(before, image *metadata.Image)
+		SetCredentials(image *metadata.Image)
 	}
 }
 
@@ -16,5 +17,8 @@ type QuotaPublisher struct {
 func (p QuotaPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if delta.QuotasChanged() {
 		p.Server.SetQuotas(delta.Base(), image)
+	}
+	if delta.ClientsChanged() || delta.TokensChanged() {
+		p.Server.SetCredentials(image)
 	}
 }

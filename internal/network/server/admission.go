@@ -125,6 +125,7 @@ func (s *Server) forget(c *Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.conns, c)
+	delete(s.credentials, c)
 	s.quotas.remove(c.quota, c.host[1:])
 	if c.shed {
 		s.shedding--

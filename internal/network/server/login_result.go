@@ -30,6 +30,7 @@ func (c *Conn) loginSucceeded(result LoginResult, withToken bool) {
 		id = new(result.Claimed)
 	}
 	c.tokenID.Store(id)
+	c.watchCredential(Credential{Listener: c.listener, Mechanism: result.Mechanism, Name: result.Claimed, IsToken: withToken})
 	c.reportLogin(result)
 }
 

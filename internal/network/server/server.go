@@ -36,6 +36,9 @@ type Options struct {
 	// Login returns the SASL configuration of a listener, or nil if the listener does not use SASL.
 	// If Login is nil, no listener uses SASL.
 	Login func(listener string) Login
+	// IsDeleted reports whether the credential of a login no longer exists. The server then closes
+	// the connection. It may be nil.
+	IsDeleted func(Credential) bool
 	// OnLogin is called when a login has succeeded or failed. It runs on the goroutine that reads
 	// the connection, and must not block. It may be nil.
 	OnLogin func(*Conn, LoginResult)
@@ -84,6 +87,10 @@ type Server struct {
 
 	sendersWatched sync.Once // see watchSenders
 
+	isDeleted          func(Credential) bool
+	recheck            chan struct{} // see RecheckLogins
+	credentialsWatched sync.Once     // see watchCredential
+
 	unsubscribe func()
 	logLimit    *logging.Limiter
 	stats       Stats
@@ -97,6 +104,7 @@ type Server struct {
 	idleLoopStarted bool
 	listeners       map[net.Listener]string // names of the open listeners
 	conns           map[*Conn]struct{}
+	credentials     map[*Conn]Credential // of the connections that have logged in with SASL
 	quotas          *connQuotas
 	// room is closed to wake new connections that wait because of a connection limit. It is nil if
 	// none is waiting.
@@ -130,6 +138,7 @@ func New(o Options) *Server {
 		authorize: o.Authorize, quota: o.Quota, began: time.Now(), log: o.Logger, shapes: wire.NewShapes(),
 		listeners: make(map[net.Listener]string), conns: make(map[*Conn]struct{}), quotas: newConnQuotas(),
 		workers: newWorkers(), isFromNode: o.IsFromNode, nodeReserve: newBudget(nodeReserveBytes),
+		isDeleted: o.IsDeleted, recheck: make(chan struct{}, 1), credentials: make(map[*Conn]Credential),
 	}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
@@ -164,6 +173,7 @@ func (s *Server) configure(v *config.Values) {
 	s.hugeBudget.resize(l.heapBudgetBytes)
 	s.budget.resize(cmp.Or(l.heapBudgetBytes, l.queuedMaxBytes))
 	s.limitConnections(newConnLimits(v, s.maxConnections))
+	s.RecheckLogins() // The users of PLAIN are settings.
 }
 
 // socketBuffer returns the value of a setting for a socket's buffer if it is configured, and
