@@ -11,17 +11,21 @@ import (
 	"time"
 
 	"gregor/internal/auth/audit"
+	"gregor/internal/auth/clientconfig"
 	"gregor/internal/auth/loginconfig"
+	"gregor/internal/auth/tls"
 	"gregor/internal/base/clock"
 	"gregor/internal/base/logging"
 	"gregor/internal/base/properties"
+	"gregor/internal/config"
 	"gregor/internal/registry/access"
 )
 
 const (
-	realmKey = "authentication.realm"
-	rolesKey = "authentication.roles"
-	skipKey  = "authentication.skip.paths"
+	methodKey = "authentication.method"
+	realmKey  = "authentication.realm"
+	rolesKey  = "authentication.roles"
+	skipKey   = "authentication.skip.paths"
 	// failureDelay slows down the guessing of passwords. It is a broker's default.
 	failureDelay = 100 * time.Millisecond
 )
@@ -40,12 +44,7 @@ type loginSettings struct {
 // readLogin returns nil if requests need no login.
 func readLogin(p *reader, java map[string]string) *loginSettings {
 	s := &loginSettings{realm: p.text(realmKey), roles: p.list(rolesKey, "*"), openPaths: p.list(skipKey)}
-	if p.choice("authentication.method", "NONE", "BASIC") != "BASIC" {
-		for _, key := range []string{realmKey, rolesKey} {
-			if p.text(key) != "" {
-				p.addWarning(key, "everybody may use the registry in spite of these settings; set authentication.method=BASIC")
-			}
-		}
+	if p.choice(methodKey, "NONE", "BASIC") != "BASIC" {
 		return nil
 	}
 	if roles, isSet := p.values[rolesKey]; isSet && len(properties.List(roles)) == 0 {
@@ -64,6 +63,24 @@ func readLogin(p *reader, java map[string]string) *loginSettings {
 		s.file = modules[0].Options["file"]
 	}
 	return s
+}
+
+// refuseOpen refuses a registry that would serve everybody, although its settings show that the
+// schemas are meant to be protected. The operator can ask for that with authentication.method=NONE.
+func (s *Settings) refuseOpen(p *reader) {
+	lacksCertificates := func(l listener) bool { return l.tls["ssl.client.auth"] != "required" }
+	if p.text(methodKey) != "" || !slices.ContainsFunc(s.listeners, lacksCertificates) {
+		return
+	}
+	const advice = ", but everybody who reaches the registry could change and delete schemas; " +
+		"set it to BASIC for a login, or to NONE if you want that"
+	useTLS, useSASL, _ := clientconfig.Protocol(s.Client)
+	switch {
+	case useSASL || useTLS && tls.Properties(s.Client).HasKeyStore():
+		p.fail(&config.Error{Key: methodKey, Reason: "the registry logs in at its brokers" + advice})
+	case p.text(realmKey) != "" || p.text(rolesKey) != "":
+		p.fail(&config.Error{Key: methodKey, Reason: "the settings name a realm or roles" + advice})
+	}
 }
 
 // login checks the Basic login of each request. A user with an allowed role may do everything.

@@ -82,6 +82,7 @@ func ReadSettings(props map[string]string, options jvm.Options) (*Settings, []co
 	}
 	s.readBrokers(p, java)
 	checkUnused(p)
+	s.refuseOpen(p)
 	warnings, err := config.CheckJava(java, s.uses())
 	return s, append(p.warnings, warnings...), cmp.Or(p.err, err)
 }

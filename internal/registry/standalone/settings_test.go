@@ -45,7 +45,7 @@ func TestAWrongSettingOrAMissingProtectionIsRefusedByItsName(t *testing.T) {
 func TestOnlyASettingWithoutEffectGetsAWarning(t *testing.T) {
 	const usual = " host.name=r debug=true inter.instance.protocol=http kafkastore.group.id=g authentication.method=NONE"
 	for _, setting := range []string{
-		"thread.pool.max=3", "csrf.prevention.enable=false", "ssl.client.auth=true", "authentication.realm=R",
+		"thread.pool.max=3", "csrf.prevention.enable=false", "ssl.client.auth=true",
 		"resource.extension.class=io.confluent.dekregistry.DekRegistryResourceExtension",
 	} {
 		_, warnings, err := read(setting+usual, "-Xmx1g")
@@ -89,6 +89,25 @@ func TestTheOlderSettingForClientCertificatesNeverWeakensTheNewerOne(t *testing.
 		}
 		if got := s.listeners[0].tls["ssl.client.auth"]; got != want {
 			t.Errorf("%s: client certificates are %s, want %s", settings, got, want)
+		}
+	}
+}
+
+func TestARegistryBesideASecuredClusterIsOpenOnlyOnRequest(t *testing.T) {
+	const sasl, certificates = protocolKey + "=SASL_SSL ", " ssl.client.authentication=REQUIRED"
+	for settings, isRefused := range map[string]bool{
+		sasl:                                   true,
+		bootstrapKey + "=SASL_PLAINTEXT://a:1": true,
+		protocolKey + "=SSL kafkastore.ssl.keystore.location=k":   true,
+		sasl + "listeners=https://:1,http://:2" + certificates:    true,
+		"authentication.realm=R":                                  true,
+		sasl + "listeners=https://:1" + certificates:              false,
+		sasl + "authentication.method=NONE":                       false,
+		protocolKey + "=SSL kafkastore.ssl.truststore.location=t": false,
+	} {
+		_, _, err := read(settings, "")
+		if bad, ok := errors.AsType[*config.Error](err); isRefused != (err != nil) || isRefused && (!ok || bad.Key != methodKey) {
+			t.Errorf("%s: got the error %v, want a refusal: %v", settings, err, isRefused)
 		}
 	}
 }
