@@ -29,6 +29,8 @@ const (
 type keeper struct {
 	has    *Reading
 	caller string
+	// superUsers is empty if there are none, and also if the brokers do not name them.
+	superUsers []string
 	// ownTopics has the topics of the schema registry and of the audit log.
 	ownTopics map[string]bool
 	// keptInternal has the internal topics that the description lacks.
@@ -76,6 +78,7 @@ func (s *session) markKept(ctx context.Context, has *Reading, wanted *Cluster, c
 	}
 	k.learnNames(wanted)
 	k.mark(removals)
+	k.refuseLockout(wanted, removals)
 	if k.allowsEveryone {
 		warnOfOpenResources(wanted.ACLs, removals)
 	}
@@ -172,7 +175,8 @@ func warnOfOpenResources(wanted []ACL, removals []*Change) {
 
 func (k *keeper) learnSettings(brokers []layers) {
 	k.isBlind = len(brokers) == 0
-	for _, principal := range superUsersOf(brokers) {
+	k.superUsers = superUsersOf(brokers)
+	for _, principal := range k.superUsers {
 		k.needed[principal] = true
 	}
 	for _, b := range brokers {
@@ -248,9 +252,9 @@ func (k *keeper) ofACL(a *ACL) string {
 		return "a mirror may have copied it"
 	case a.isOnTopic() && k.isInternal(a.Name) && slices.ContainsFunc(k.keptInternal, a.covers):
 		return "it guards an internal topic that the file lacks"
-	case a.denies() || !a.isOnCluster():
+	case a.denies():
 		return ""
-	case k.caller != "" && a.Principal == "User:"+k.caller:
+	case k.caller != "" && a.Principal == "User:"+k.caller && !slices.Contains(k.superUsers, a.Principal):
 		return "this command may need it"
 	case a.mayBeOfBrokers():
 		return "brokers may need it"

@@ -20,9 +20,17 @@ const loginTimeout = 10 * time.Second
 // PasswordCheck is the type of [spec.Options.HasPassword].
 type PasswordCheck = func(ctx context.Context, user, mechanism, password string) (has, isKnown bool)
 
-// callerOf returns the user that a client with these settings logs in as, or "".
+// callerOf returns the user that a client with these settings logs in as. It returns "" if
+// only the brokers know that, as for a certificate, a ticket or a token.
 func callerOf(props map[string]string) string {
+	usesTLS, usesSASL, _ := clientconfig.Protocol(props)
+	if !usesTLS && !usesSASL {
+		return "ANONYMOUS"
+	}
 	credentials, _ := clientconfig.Credentials(props)
+	if !usesSASL || credentials.Token {
+		return ""
+	}
 	return credentials.User
 }
 

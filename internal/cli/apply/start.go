@@ -7,6 +7,7 @@ import (
 
 	"gregor/internal/admin/spec"
 	"gregor/internal/base/lists"
+	"gregor/internal/base/words"
 )
 
 // ReadForStart reads the file for a broker that is about to start. The broker is gregor, so its
@@ -42,8 +43,30 @@ type Outcome struct {
 
 // ApplyAtStart makes a cluster match the file, except for the topics that it cannot change. Nobody
 // watches a start, so it removes nothing, lifts no protection, and changes nothing if the file
-// could remove records. After an error, only Made is valid.
-func (f *File) ApplyAtStart(ctx context.Context, cluster spec.Client, hasPassword PasswordCheck) (o Outcome, _ error) {
+// could remove records. It applies each user and each permission only once, and remembers that in
+// the data directory dir. After an error, only Made is valid.
+func (f *File) ApplyAtStart(ctx context.Context, cluster spec.Client, hasPassword PasswordCheck, dir string) (Outcome, error) {
+	if f.cluster.ACLs == nil && f.cluster.Users == nil {
+		return f.applyAll(ctx, cluster, hasPassword)
+	}
+	applied, revoked, err := readApplied(ctx, cluster, f.cluster, dir)
+	if err != nil {
+		return Outcome{}, err
+	}
+	rest := *f
+	rest.cluster = applied.rest(f.cluster)
+	o, err := rest.applyAll(ctx, cluster, hasPassword)
+	if err != nil {
+		return o, err
+	}
+	if len(revoked) > 0 {
+		o.Summary = strings.TrimSuffix(o.Summary, ".") + ", without what may have been revoked since an earlier start: " +
+			words.Some(revoked, 5) + ". Remove that from the file, or create it with gregor apply."
+	}
+	return o, applied.noteAll()
+}
+
+func (f *File) applyAll(ctx context.Context, cluster spec.Client, hasPassword PasswordCheck) (o Outcome, _ error) {
 	options := spec.Options{WillExecute: true, HasPassword: hasPassword}
 	plan, err := spec.NewPlan(ctx, cluster, &f.cluster, options)
 	if err != nil {

@@ -29,7 +29,7 @@ func applyFile(ctx context.Context, n *node.Node, file *apply.File, log *slog.Lo
 	keepTrying(ctx, func(isFirstAttempt bool) (isSettled bool) {
 		cluster, hangUp := n.Connect("apply")
 		defer hangUp()
-		outcome, err := file.ApplyAtStart(ctx, cluster, storedPasswords(n))
+		outcome, err := file.ApplyAtStart(ctx, cluster, storedPasswords(n), n.Config().LogDirs()[0])
 		for _, line := range outcome.Made {
 			log.Info("made a change of "+clusterFileVariable, "change", line)
 		}

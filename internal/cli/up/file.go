@@ -30,7 +30,7 @@ func (s *start) applyFile(ctx context.Context, brokers []string, ids []int32, pr
 	// Ask the brokers where they listen. They may advertise an address that only containers reach.
 	seeds := cl.SeedBrokers()
 	cluster := func(id int32) kmsg.Requestor { return seeds[max(slices.Index(ids, id), 0)] }
-	outcome, err := s.described.ApplyAtStart(ctx, cluster, apply.TryLogin(bootstrap, props))
+	outcome, err := s.described.ApplyAtStart(ctx, cluster, apply.TryLogin(bootstrap, props), s.dir)
 	if ctx.Err() != nil {
 		return nil
 	}

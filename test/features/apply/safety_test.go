@@ -204,13 +204,13 @@ func TestAStartRetriesOnlyTheWaitingTopicsAndProtectsThoseThatItLeavesOut(t *tes
 	ctx, client := kit.Context(t), connect.Through(kit.Client(t, s.Addr))
 	file := func(text string) *apply.File { return kit.MustGet(apply.ReadForStart(write(t, text), os.Getenv)) }
 	first := kit.MustGet(file("topics: [{name: wide, replicas: 2}, {name: t, partitions: 2, settings: {segment.ms: 5000}}]").
-		ApplyAtStart(ctx, client, nil))
+		ApplyAtStart(ctx, client, nil, t.TempDir()))
 	cluster{t, []string{"--bootstrap-server", s.Addr}}.apply("--execute", "topics: [{name: t, settings: {segment.ms: 6000}}]", 0)
-	if again := kit.MustGet(first.Rest.ApplyAtStart(ctx, client, nil)); len(again.Made) > 0 || again.Rest == nil {
+	if again := kit.MustGet(first.Rest.ApplyAtStart(ctx, client, nil, t.TempDir())); len(again.Made) > 0 || again.Rest == nil {
 		t.Errorf("the second attempt has the outcome %+v, want no change and a topic that still waits", again)
 	}
 	_, err := file("settings: {log.retention.ms: 5}\ntopics: [{name: t, partitions: 1, settings: {retention.ms: -1}}]").
-		ApplyAtStart(ctx, client, nil)
+		ApplyAtStart(ctx, client, nil, t.TempDir())
 	if err == nil || !strings.Contains(err.Error(), "can lose records") {
 		t.Errorf("got %v, want a refusal of the default that topic t would inherit", err)
 	}
