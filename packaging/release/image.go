@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -107,6 +108,25 @@ func (s *source) fullConfig() v1.Config {
 	return config
 }
 
+var (
+	listenersLine    = regexp.MustCompile(`(?m)^listeners=.*$`)
+	loopbackSettings = regexp.MustCompile(`(?m)^# The server asks for no login.*\nclientPortAddress=.*\n|^# The broker asks for no login.*\n`)
+)
+
+// openedSamples makes the samples listen on all interfaces. Nothing reaches the loopback address of
+// a container, and its network and published ports decide who may connect.
+func openedSamples(samples tree) tree {
+	samples = slices.Clone(samples)
+	for i, f := range samples {
+		data := loopbackSettings.ReplaceAll(f.data, nil)
+		if bytes.Contains(data, []byte("\nadvertised.listeners=")) {
+			data = listenersLine.ReplaceAllFunc(data, func(line []byte) []byte { return bytes.ReplaceAll(line, []byte("localhost"), nil) })
+		}
+		samples[i].data = data
+	}
+	return samples
+}
+
 // minimalFiles returns the whole minimal image, which is also a layer of the full one.
 func (s *source) minimalFiles(gregor program) (tree, error) {
 	licenses, err := thirdPartyLicenses(gregor)
@@ -116,7 +136,7 @@ func (s *source) minimalFiles(gregor program) (tree, error) {
 	licenses.data = append(licenses.data, rootsNotice...)
 	tools := s.programs(gregor)
 	home := slices.Concat(tools, s.files.only("LICENSE"), tree{licenses})
-	samples := s.files.only("config")
+	samples := openedSamples(s.files.only("config"))
 	for _, f := range samples { // use links, so that mounted files can replace them
 		home = append(home, link(f.path, "/usr/share/gregor/"+f.path))
 	}
