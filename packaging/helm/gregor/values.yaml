@@ -53,6 +53,8 @@ service:
 # The listener EXTERNAL, and a Service for each pod. A pod asks Kubernetes for its address unless the values tell it.
 externalAccess:
   enabled: false
+  # Allows load balancers and node ports with neither a login nor source ranges. Everybody who reaches them can read and delete all data.
+  insecure: false
   service:
     # LoadBalancer, NodePort, or ClusterIP behind a proxy of your own.
     type: LoadBalancer
@@ -94,6 +96,9 @@ metrics:
     interval: ""
     scrapeTimeout: ""
     tlsConfig: {}
+    # With an authorizer, the metrics of topics and groups need the login of a user with Describe on the cluster.
+    basicAuth: {}
+    oauth2: {}
     relabelings: []
     metricRelabelings: []
 

@@ -116,7 +116,11 @@ func TestOutsideListenerIsNoMoreOpenThanThatOfClients(t *testing.T) {
 		accepted = "name: gregor-0-external"
 	)
 	for _, c := range []struct{ inside, outside, values, want string }{
-		{"", "", "", accepted},
+		{"", "", "", "would let everybody"},
+		{"SSL", "", "externalAccess.service.type=NodePort,", "would let everybody"},
+		{"", "", "externalAccess.service.loadBalancerSourceRanges={10.0.0.0/8,::/0},", "would let everybody"},
+		{"", "", "externalAccess.service.loadBalancerSourceRanges={10.0.0.0/8},", accepted},
+		{"", "", "externalAccess.insecure=true,", accepted},
 		{"SSL", "", general, accepted},
 		{"SSL", "SASL_SSL", broker + required + broker + store, accepted},
 		{"SSL", "", broker + required + broker + store + external + required + external + store, accepted},

@@ -62,7 +62,7 @@ func nodePortsAreAdvertised(r release) {
 	const settings = "inside gregor-0 kafka-configs.sh --describe --all --broker 1" + local
 	r.Sh("kubectl create secret generic variables --from-literal KAFKA_NUM_PARTITIONS=7")
 	r.install("--set replicas=2,controllers=1,extraEnvVarsSecret=variables," +
-		"externalAccess.enabled=true,externalAccess.service.type=NodePort")
+		"externalAccess.enabled=true,externalAccess.insecure=true,externalAccess.service.type=NodePort")
 	address := r.Sh(get("pod gregor-1", ".spec.nodeName")) + ".test:" + r.Sh(get("service gregor-1-external", "..nodePort"))
 	r.Await(settings, "EXTERNAL://"+address, "num.partitions=7")
 	// This upgrade removes the roles, and replaces no pod yet. An old pod must survive a reboot.

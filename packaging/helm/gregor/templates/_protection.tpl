@@ -60,6 +60,14 @@ logins: [{{ if $sasl }}SASL, {{ end }}{{ if and $tls $certificates }}certificate
 {{- fail (print $open (lower . | replace "_" ".") "; also set that for listener.name.external in config or env") }}
 {{- end }}
 {{- end }}
+{{- $service := include "gregor.external" . | fromYaml }}
+{{- $ranges := $service.loadBalancerSourceRanges }}
+{{- $isLimited := or (eq $service.type "ClusterIP") (and $ranges (not (join "," $ranges | regexMatch `/0\s*(,|$)`))) }}
+{{- if not (or $outside.logins $isLimited .Values.externalAccess.insecure) }}
+{{- fail (print "externalAccess would let everybody who reaches a " $service.type " read and delete all data. Ask for a login with "
+  "sasl.existingSecret or ssl.client.auth=required in config, or set externalAccess.service.loadBalancerSourceRanges. "
+  "If only you can reach the Services, set externalAccess.insecure=true") }}
+{{- end }}
 {{- end }}
 
 {{/*

@@ -113,7 +113,7 @@ BROKER:{{ $client }},CONTROLLER:{{ (($l).controller).protocol | default $client 
 {{- fail (printf "web.listener is %q, but Kubernetes and the pod itself must reach it; write http://:PORT or https://:PORT" $url) }}
 {{- end }}
 {{- if and (hasPrefix "https" $url) (include "gregor.given" (list . "listener.name.web.ssl.client.auth") | lower | eq "required") }}
-{{- fail "listener.name.web.ssl.client.auth=required shuts out the probes of Kubernetes; protect web.listener with a NetworkPolicy instead" }}
+{{- fail "listener.name.web.ssl.client.auth=required shuts out the probes of Kubernetes; write requested instead" }}
 {{- end -}}
 scheme: {{ splitList ":" $url | first }}
 port: {{ splitList ":" $url | last | trimSuffix "/" }}

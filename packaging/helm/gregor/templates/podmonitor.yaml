@@ -16,7 +16,7 @@ spec:
     - port: web
       path: /metrics
       scheme: {{ (include "gregor.web" . | fromYaml).scheme }}
-      {{- include "gregor.fields" (list 6 (pick $monitor "interval" "scrapeTimeout" "tlsConfig" "metricRelabelings")) }}
+      {{- include "gregor.fields" (list 6 (pick $monitor "interval" "scrapeTimeout" "tlsConfig" "basicAuth" "oauth2" "metricRelabelings")) }}
       # The labels of config/prometheus-kubernetes.yml, which the alerts and the dashboards need.
       relabelings:
         - {action: replace, targetLabel: job, replacement: gregor/{{ .Release.Namespace }}/{{ $name }}}
