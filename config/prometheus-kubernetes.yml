@@ -11,6 +11,8 @@ rule_files:
 
 scrape_configs:
   - job_name: gregor-kubernetes
+    # With an authorizer, the metrics of topics and groups need the login of a user with Describe on the cluster:
+    #basic_auth: {username: prometheus, password_file: /etc/prometheus/kafka.password}
     kubernetes_sd_configs:
       - role: pod
     relabel_configs:

@@ -13,6 +13,8 @@ rule_files:
 
 scrape_configs:
   - job_name: gregor
+    # With an authorizer, the metrics of topics and groups need the login of a user with Describe on the cluster:
+    #basic_auth: {username: prometheus, password_file: /etc/prometheus/kafka.password}
     static_configs:
       - targets: ["localhost:8092", "localhost:8093", "localhost:8094"]
     # Only Strimzi's dashboards need these labels. They show the job as the namespace and the cluster, and each node as a pod.

@@ -115,6 +115,7 @@ func (n *Node) monitoredParts() monitoring.Parts {
 		Controller: n.plane.Controller(),
 		Probes:     n.plane.Probes(),
 		Brokers:    n.brokerDialer(),
+		Authorizer: n.plane.Authorizer(),
 		SetAside:   n.storage.setAside.total,
 	}
 	parts.MetadataDisk = n.metadataDisk

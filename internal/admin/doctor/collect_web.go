@@ -14,8 +14,10 @@ import (
 	"strings"
 	"time"
 
+	"gregor/internal/auth/sasl"
 	"gregor/internal/auth/tls"
 	"gregor/internal/base/words"
+	"gregor/internal/config"
 )
 
 const (
@@ -48,6 +50,11 @@ func (v *visit) web(ctx context.Context) {
 	// Use a bare http.Transport, so that requests follow no redirects and use no proxy.
 	s := &site{base: base, timeout: v.Timeout, transport: &http.Transport{DialTLSContext: v.dialTLS}}
 	defer s.transport.CloseIdleConnections()
+	// Unlike SCRAM, HTTP sends the password itself. So it goes only to a verified broker, or to
+	// this machine.
+	if v.ForBundle && (strings.HasPrefix(base, "https:") || config.IsLoopback(b.Host)) {
+		s.login = v.Login
+	}
 	b.notReady, b.pages = map[string]string{}, map[string][]byte{}
 	for _, path := range []string{"/health", "/ready"} {
 		body, code, err := s.get(ctx, path)
@@ -110,21 +117,21 @@ func metric(page []byte, name string) (float64, error) {
 
 // dialTLS connects with the ssl.* settings of --command-config.
 func (v *visit) dialTLS(ctx context.Context, _, address string) (net.Conn, error) {
-	config, err := v.TLS()
+	client, err := v.TLS()
 	if err != nil {
 		return nil, err
 	}
-	return v.connectTLS(ctx, config, address)
+	return v.connectTLS(ctx, client, address)
 }
 
-func (v *visit) connectTLS(ctx context.Context, config *tls.Client, address string) (net.Conn, error) {
+func (v *visit) connectTLS(ctx context.Context, client *tls.Client, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, v.Timeout) // net/http does not cancel a dial with its request.
 	defer cancel()
 	conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
-	secured, err := config.Connect(ctx, conn, v.broker.Host)
+	secured, err := client.Connect(ctx, conn, v.broker.Host)
 	if err != nil {
 		_ = conn.Close()
 	}
@@ -136,6 +143,7 @@ type site struct {
 	base      string
 	timeout   time.Duration
 	transport *http.Transport
+	login     sasl.Credentials
 	failed    error // failed, once set, is returned for all further requests.
 }
 
@@ -149,6 +157,9 @@ func (s *site) get(ctx context.Context, path string) (body []byte, code int, err
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.base+path, nil)
 	if err != nil {
 		return nil, 0, err
+	}
+	if s.login.User != "" {
+		req.SetBasicAuth(s.login.User, s.login.Password)
 	}
 	resp, err := s.transport.RoundTrip(req)
 	if err == nil {

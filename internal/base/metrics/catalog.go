@@ -1,6 +1,10 @@
 package metrics
 
-import "sync"
+import (
+	"slices"
+	"strings"
+	"sync"
+)
 
 // Metric describes a metric. The description is the same on a [Page] and in the manual.
 type Metric struct {
@@ -11,6 +15,15 @@ type Metric struct {
 	// Help explains the metric in full sentences, and lists the values of a label that has only a
 	// few. It must contain no line break, backslash or double quote, which would need escapes.
 	Help string
+}
+
+// publicLabels have values that say nothing about topics, groups, users or clients. A new label is
+// hidden until it is listed here.
+var publicLabels = strings.Fields(`area commit current_state destination dir error from gc kind listener logDirectory outcome quantile
+	reason request severity stage state type version`)
+
+func (m *Metric) hasNames() bool {
+	return slices.ContainsFunc(strings.Fields(m.Labels), func(label string) bool { return !slices.Contains(publicLabels, label) })
 }
 
 // These are the types of metrics.

@@ -158,6 +158,9 @@ func processSubject() Subject {
 		{"gregor_metrics_dropped_series", gauge, "series", "",
 			"The series that this scrape has left out because of metrics.max.series. The ZooKeeper server does not have this " +
 				"metric."},
+		{"gregor_metrics_hidden_series", gauge, "series", "",
+			"The series that this scrape has left out, because they have names and the scraper may not describe the cluster. The " +
+				"ZooKeeper server does not have this metric."},
 		{"jvm_memory_used_bytes", gauge, "bytes", "area",
 			"The memory that Go uses. The area is heap for objects, or nonheap for stacks."},
 		{"jvm_gc_collection_seconds", summary, "seconds", "gc",

@@ -20,7 +20,9 @@ import (
 // Page collects the metrics for the response to one Prometheus scrape.
 type Page struct {
 	OpenMetrics bool
-	families    []*Family
+	// HidesNames leaves out the series whose labels can name topics, groups, users or clients.
+	HidesNames bool
+	families   []*Family
 }
 
 // Family contains all series of one metric name.
@@ -29,6 +31,9 @@ type Family struct {
 	// chunks contains the encoded lines, in pieces so that a large family is not copied as it
 	// grows.
 	chunks [][]byte
+
+	hidesLabelled bool // Only a series without labels, such as a total, is written.
+	hidden        int  // the number of series that were left out
 }
 
 // Labels are the encoded labels of a series, without braces.
@@ -59,7 +64,7 @@ func (p *Page) Add(name string) *Family {
 	if m == nil {
 		panic("metrics: " + name + " is not in the catalog")
 	}
-	f := &Family{name: name}
+	f := &Family{name: name, hidesLabelled: p.HidesNames && m.hasNames()}
 	if p.OpenMetrics && m.Type == counter {
 		name = strings.TrimSuffix(name, "_total")
 	}
@@ -107,6 +112,10 @@ func (f *Family) Times(l Labels, c timing.Counts) {
 }
 
 func (f *Family) line(suffix string, l Labels, value []byte) {
+	if f.hidesLabelled && l != "" {
+		f.hidden++
+		return
+	}
 	const maxChunk = 64 << 10
 	b := f.chunks[len(f.chunks)-1]
 	if need := len(f.name) + len(suffix) + len(l) + len(value) + 4; cap(b)-len(b) < need {
@@ -118,6 +127,14 @@ func (f *Family) line(suffix string, l Labels, value []byte) {
 		b = append(append(append(b, '{'), l...), '}')
 	}
 	f.chunks[len(f.chunks)-1] = append(append(append(b, ' '), value...), '\n')
+}
+
+// Hidden returns the number of series that HidesNames has left out so far.
+func (p *Page) Hidden() (series int) {
+	for _, f := range p.families {
+		series += f.hidden
+	}
+	return series
 }
 
 // ContentType returns the media type of the page.

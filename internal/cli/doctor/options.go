@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"gregor/internal/admin/doctor"
+	"gregor/internal/auth/clientconfig"
 	"gregor/internal/auth/tls"
 	"gregor/internal/base/words"
 	"gregor/internal/cli/client"
@@ -82,8 +83,10 @@ func (o *options) run(ctx context.Context, io tool.IO) error {
 	if _, err := os.Lstat(o.bundle.Value()); o.bundle.Seen() && err == nil {
 		return tool.Usagef("%s exists. Remove it, or give --bundle another name.", o.bundle.Value())
 	}
+	login, _ := clientconfig.Credentials(props) // Not every kind of login has a password.
 	r, err := doctor.Run(ctx, doctor.Options{
 		Seeds: seeds,
+		Login: login,
 		Connect: func(address string, options ...kgo.Opt) (*kgo.Client, error) {
 			return client.NewProbe(address, props, options...)
 		},

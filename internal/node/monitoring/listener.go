@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"gregor/internal/auth/acl"
 	"gregor/internal/auth/audit"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
@@ -19,6 +20,7 @@ import (
 	"gregor/internal/node/controlplane"
 	"gregor/internal/node/interbroker"
 	"gregor/internal/node/monitoring/collect"
+	"gregor/internal/registry/access"
 )
 
 // Options configure a [Listener]. They are available before the rest of the node has started.
@@ -39,6 +41,7 @@ type Parts struct {
 	Probes     controlplane.Probes
 	Broker     *collect.Broker // nil if the node is not a broker; Start fills in Broker.Send
 	Brokers    interbroker.Dialer
+	Authorizer *acl.Authorizer // nil if the node has none
 	// SetAside returns the number and total size of the directories that are kept on disk but no
 	// longer served, such as stray logs.
 	SetAside func() (directories int, bytes int64)
@@ -57,10 +60,12 @@ type Parts struct {
 type Listener struct {
 	o   Options
 	web *web.Server // nil without web.listener
-	url string
+	// guard decides who sees names at that port. It is nil without an authorizer, and before Start.
+	guard atomic.Pointer[access.Guard]
+	port  *listeners.HTTPPort
 
-	consoleWeb *web.Server // nil without web.console.listener
-	consoleURL string
+	consoleWeb  *web.Server // nil without web.console.listener
+	consolePort *listeners.HTTPPort
 
 	running   atomic.Bool // true while requests may use the fields below
 	parts     Parts
@@ -94,12 +99,15 @@ func (h *Listener) Open(ctx context.Context) (err error) {
 		if v.Bool("web.debug.enable") {
 			o.Logs = h.o.Logs.Keep()
 		}
-		if h.web, h.url, err = h.openPort(ctx, listenerKey, o); err != nil {
+		if v.HasAuthorizer() {
+			o.MaySeeNames = h.maySeeNames
+		}
+		if h.web, h.port, err = h.openPort(ctx, listenerKey, o); err != nil {
 			return err
 		}
 	}
 	if hasConsole && v.Roles().Broker && v.String(consoleKey) != "" {
-		h.consoleWeb, h.consoleURL, err = h.openPort(ctx, consoleKey, web.Options{})
+		h.consoleWeb, h.consolePort, err = h.openPort(ctx, consoleKey, web.Options{})
 	}
 	return err
 }
@@ -130,16 +138,21 @@ func (h *Listener) Start(ctx context.Context, parts Parts) error {
 	}
 	h.running.Store(true)
 	if h.web != nil {
-		h.o.Logger.Info("serving HTTP", "url", h.url, "console", v.String("web.console"))
+		h.o.Logger.Info("serving HTTP", "url", h.port.URL(), "console", v.String("web.console"))
 	}
 	if h.consoleWeb != nil {
-		h.o.Logger.Info("serving the console", "url", h.consoleURL, "console", v.String("web.console"))
+		h.o.Logger.Info("serving the console", "url", h.consolePort.URL(), "console", v.String("web.console"))
 	}
 	return nil
 }
 
 // URL returns the URL of the HTTP listener, or "" if the setting web.listener is empty.
-func (h *Listener) URL() string { return h.url }
+func (h *Listener) URL() string {
+	if h.web == nil {
+		return ""
+	}
+	return h.port.URL()
+}
 
 // Drain prepares for shutdown. It makes the readiness check fail, and waits for the HTTP requests
 // that still use the node's components.
@@ -157,5 +170,8 @@ func (h *Listener) Drain() {
 func (h *Listener) Close() {
 	for _, server := range h.servers() {
 		server.Close()
+	}
+	if guard := h.guard.Swap(nil); guard != nil {
+		guard.Close()
 	}
 }

@@ -2,10 +2,12 @@ package monitoring
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"gregor/internal/base/metrics"
 	"gregor/internal/node/monitoring/collect"
+	"gregor/internal/registry/access"
 )
 
 // openMetrics creates the metrics collector, and subscribes it to the metadata.
@@ -28,6 +30,12 @@ func (h *Listener) openMetrics(ctx context.Context) error {
 		},
 	})
 	h.collector.TakeBaseline()
+	if h.web != nil && h.parts.Authorizer != nil {
+		h.guard.Store(access.NewForWeb(access.Options{
+			Live: h.o.Live, Listeners: h.o.Listeners, Own: h.port.Listener, Image: h.parts.Controller.Committed,
+			Authorizer: h.parts.Authorizer, Audit: h.o.Audit, Logger: h.o.Logger,
+		}))
+	}
 	return h.parts.Controller.AddPublisher(ctx, h.collector)
 }
 
@@ -39,4 +47,15 @@ func (h *Listener) scrape(ctx context.Context, page *metrics.Page) {
 	if h.running.Load() {
 		h.collector.Collect(ctx, page)
 	}
+	page.Add("gregor_metrics_hidden_series").Int("", int64(page.Hidden()))
+}
+
+// maySeeNames is [web.Options.MaySeeNames] for a node with an authorizer. A node that is starting
+// knows no users and no ACLs yet.
+func (h *Listener) maySeeNames(w http.ResponseWriter, r *http.Request) (may, ok bool) {
+	guard := h.guard.Load()
+	if guard == nil {
+		return false, true
+	}
+	return guard.MayDescribeCluster(w, r)
 }

@@ -5,6 +5,7 @@ import (
 	"net"
 
 	"gregor/internal/config"
+	"gregor/internal/network/listeners"
 	"gregor/internal/network/web"
 )
 
@@ -15,17 +16,17 @@ const (
 )
 
 // openPort starts an HTTP server at the address in the setting key. It returns the server and its
-// actual URL.
-func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (server *web.Server, address string, err error) {
+// port.
+func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (*web.Server, *listeners.HTTPPort, error) {
 	port, err := h.o.Listeners.PrepareHTTP(key, config.WebListener)
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
 	socket, err := port.Open(ctx, func(ctx context.Context, addr string) (net.Listener, error) {
 		return new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	})
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
 	if port.TLS != nil {
 		o.TLS = port.TLS.HTTPS()
@@ -34,5 +35,5 @@ func (h *Listener) openPort(ctx context.Context, key string, o web.Options) (ser
 	o.Hosts = port.Hosts(h.o.Live.Load().List("web.allowed.hosts"))
 	o.Logger = h.o.Logger
 	o.Problems = h.o.Problems
-	return web.Serve(socket, o), port.URL(), nil
+	return web.Serve(socket, o), port, nil
 }

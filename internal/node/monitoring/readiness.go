@@ -47,7 +47,7 @@ func (h *Listener) Ready(restart bool) error {
 		if err := h.o.Listeners.Ready(); err != nil {
 			return err
 		}
-		if err := firstBehind(image, func(p *metadata.Partition, id int32) bool {
+		if err := h.firstBehind(image, func(p *metadata.Partition, id int32) bool {
 			return id == h.parts.NodeID && p.Leader != metadata.NoLeader
 		}); err != nil {
 			return err
@@ -57,7 +57,7 @@ func (h *Listener) Ready(restart bool) error {
 	if !restart {
 		return nil
 	}
-	err := firstBehind(image, func(*metadata.Partition, int32) bool { return true })
+	err := h.firstBehind(image, func(*metadata.Partition, int32) bool { return true })
 	if err == nil && h.parts.Probes.SilentVoter != nil {
 		return h.parts.Probes.SilentVoter()
 	}
@@ -66,13 +66,18 @@ func (h *Listener) Ready(restart bool) error {
 
 // firstBehind returns an error that names the first out-of-sync replica. It considers only replicas
 // that the callback selects, and ignores those that a reassignment is adding.
-func firstBehind(image *metadata.Image, counts func(p *metadata.Partition, broker int32) bool) error {
+func (h *Listener) firstBehind(image *metadata.Image, counts func(p *metadata.Partition, broker int32) bool) error {
 	for t := range image.Topics() {
 		for index, p := range t.Partitions {
 			for _, id := range p.Replicas {
-				if (!p.InISR(id) || p.Leader == metadata.NoLeader) && !slices.Contains(p.Adding, id) && counts(p, id) {
-					return fmt.Errorf("the replica of %s-%d on broker %d is not in sync", t.Name, index, id)
+				if p.InISR(id) && p.Leader != metadata.NoLeader || slices.Contains(p.Adding, id) || !counts(p, id) {
+					continue
 				}
+				if h.parts.Authorizer != nil {
+					// A health check has no login, so its answer must not name a topic.
+					return fmt.Errorf("a replica on broker %d is not in sync", id)
+				}
+				return fmt.Errorf("the replica of %s-%d on broker %d is not in sync", t.Name, index, id)
 			}
 		}
 	}

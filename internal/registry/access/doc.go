@@ -10,5 +10,7 @@
 // are therefore cached; a cached login is called a proof. The remaining password checks share a
 // limited part of the processors.
 //
+// A node's web listener checks logins in the same way; see [NewForWeb].
+//
 // Start reading at [Guard.Admit]. The caller must Close each Guard.
 package access

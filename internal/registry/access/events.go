@@ -8,7 +8,6 @@ import (
 	"gregor/internal/auth/audit"
 	"gregor/internal/base/health"
 	"gregor/internal/base/logging"
-	"gregor/internal/config"
 	"gregor/internal/registry"
 )
 
@@ -48,7 +47,7 @@ func (c *caller) auditClient() audit.Client {
 		Token:     c.token,
 		Address:   c.Addr.String(),
 		Port:      int(c.port),
-		Listener:  config.RegistryListener,
+		Listener:  c.guard.o.Own.Name,
 	}
 	if token := c.guard.o.Image().DelegationToken(c.token); token != nil {
 		client.TokenRequester = token.Requester
@@ -72,7 +71,7 @@ func (c *caller) loggedIn(mechanism string) {
 func (c *caller) loginFailed(mechanism, claimed string, err error) {
 	g, host := c.guard, c.Addr.String()
 	if times, ok := g.logLimit.Allow(logging.SourceOf("", host), "failed logins", host+" "+mechanism+" "+claimed); ok {
-		g.o.Logger.Warn("login failed", "address", netip.AddrPortFrom(c.Addr, c.port).String(), "listener", config.RegistryListener,
+		g.o.Logger.Warn("login failed", "address", netip.AddrPortFrom(c.Addr, c.port).String(), "listener", g.o.Own.Name,
 			"occurrences", times, "user", audit.Clip(claimed), "mechanism", mechanism, "error", audit.Clip(err.Error()))
 	}
 	if g.o.Audit != nil {

@@ -36,9 +36,10 @@ type Options struct {
 	Problems   *health.Board
 }
 
-// Guard authenticates the HTTP requests of one registry.
+// Guard authenticates the HTTP requests of one registry, or of a node's web listener.
 type Guard struct {
 	o           Options
+	isOfWeb     bool
 	proofs      *proofs
 	hashing     *hashLimiter
 	logLimit    *logging.Limiter
@@ -49,9 +50,12 @@ type Guard struct {
 }
 
 // New returns a Guard whose policy is updated whenever the broker's settings change.
-func New(o Options) *Guard {
+func New(o Options) *Guard { return newGuard(o, false) }
+
+func newGuard(o Options, isOfWeb bool) *Guard {
 	g := &Guard{
 		o:        o,
+		isOfWeb:  isOfWeb,
 		proofs:   newProofs(),
 		hashing:  newHashLimiter(max(1, runtime.GOMAXPROCS(0)/4)),
 		logLimit: logging.NewLogLimiter(o.Logger),
@@ -83,7 +87,11 @@ func (g *Guard) rebuild() {
 	}
 	// Once a running registry requires authentication, it keeps requiring it. Otherwise removing
 	// the broker's last listener with logins would silently open the registry to anonymous clients.
-	next := readPolicy(v, g.o.Own, old.secured)
+	read := readPolicy
+	if g.isOfWeb {
+		read = readWebPolicy
+	}
+	next := read(v, g.o.Own, old.secured)
 	if next.err == nil && next.sasl != nil {
 		next.logins, next.err = login.NewListener(v, next.sasl.Name, g.o.Image)
 	}
@@ -95,7 +103,9 @@ func (g *Guard) rebuild() {
 			next.logins, next.err = logins, nil
 		}
 	}
-	g.reportPolicy(old, next)
+	if !g.isOfWeb {
+		g.reportPolicy(old, next)
+	}
 	g.policy.Store(next)
 }
 
@@ -103,16 +113,12 @@ func (g *Guard) rebuild() {
 // error response.
 func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (_ registry.Caller, ok bool) {
 	p := g.current()
-	// Fail closed if credentials cannot be verified as the operator has configured. That is the
-	// case if the security settings are invalid, or if a listener that the registry relies on has a
-	// security setting that cannot be resolved or applied.
-	if p.err != nil || g.isBlocked(&p.own) || g.isBlocked(p.sasl) || g.isBlocked(p.certificates) {
+	if g.cannotCheck(p) {
 		Refuse(w, http.StatusServiceUnavailable,
 			"The schema registry is closed, because it cannot check logins. The log of the broker has the cause.")
 		return nil, false
 	}
-	from, _ := netip.ParseAddrPort(r.RemoteAddr)
-	c := &caller{guard: g, port: from.Port(), Client: acl.Client{Addr: from.Addr().Unmap().WithZone("")}}
+	c := g.callerOf(r)
 	err := c.logIn(p, r)
 	switch {
 	case err == nil:
@@ -124,6 +130,18 @@ func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (_ registry.Caller
 		challenge(w, p)
 	}
 	return nil, false
+}
+
+func (g *Guard) callerOf(r *http.Request) *caller {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return &caller{guard: g, port: from.Port(), Client: acl.Client{Addr: from.Addr().Unmap().WithZone("")}}
+}
+
+// cannotCheck reports whether credentials cannot be verified as the operator has configured. That
+// is the case if the security settings are invalid, or if a listener that the policy relies on has
+// a security setting that cannot be resolved or applied.
+func (g *Guard) cannotCheck(p *policy) bool {
+	return p.err != nil || g.isBlocked(&p.own) || g.isBlocked(p.sasl) || g.isBlocked(p.certificates)
 }
 
 func (g *Guard) isBlocked(l *config.Listener) bool { return l != nil && g.o.Live.Blocked(l.Name) }
