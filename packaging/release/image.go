@@ -110,7 +110,7 @@ func (s *source) fullConfig() v1.Config {
 
 var (
 	listenersLine    = regexp.MustCompile(`(?m)^listeners=.*$`)
-	loopbackSettings = regexp.MustCompile(`(?m)^# The server asks for no login.*\nclientPortAddress=.*\n|^# The broker asks for no login.*\n`)
+	loopbackSettings = regexp.MustCompile(`(?m)^(# The (server|broker) asks for no login|clientPortAddress=).*\n`)
 )
 
 // openedSamples makes the samples listen on all interfaces. Nothing reaches the loopback address of

@@ -81,5 +81,6 @@ func (k *keeper) possibleCallers() []string {
 			principals = append(principals, a.Principal)
 		}
 	}
-	return lists.Filter(lists.Distinct(principals), func(p string) bool { return administers(alter, p) && !slices.Contains(k.superUsers, p) })
+	reliesOnACLs := func(principal string) bool { return administers(alter, principal) && !slices.Contains(k.superUsers, principal) }
+	return lists.Filter(lists.Distinct(principals), reliesOnACLs)
 }

@@ -8,7 +8,8 @@ import (
 func TestPruningRefusesToLockOutACallerWhoseNameIsUnknown(t *testing.T) {
 	administrator := func(name string) ACL { return binding("ALLOW", name, "ALTER", "CLUSTER", "kafka-cluster") }
 	has := &Reading{Cluster: Cluster{ACLs: []ACL{
-		administrator("User:CN=ci"), binding("ALLOW", "User:CN=ci", "DESCRIBE", "TOPIC", "*"), binding("ALLOW", "User:CN=ci", "READ", "TOPIC", "t"),
+		administrator("User:CN=ci"), binding("ALLOW", "User:CN=ci", "DESCRIBE", "TOPIC", "*"),
+		binding("ALLOW", "User:CN=ci", "READ", "TOPIC", "t"),
 		administrator("User:root"), binding("ALLOW", "User:shop", "DESCRIBE", "TOPIC", "*"),
 	}}}
 	wanted := &Cluster{Topics: []Topic{}, ACLs: []ACL{}}

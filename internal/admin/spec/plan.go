@@ -109,6 +109,7 @@ func (p *Plan) refuseUnmatched() {
 		}
 		if err != nil {
 			c.Refusal, c.IsMistake = err.Error(), true
+			c.Key = "" // The mistake is in the entry, not in one of its limits.
 		}
 	}
 }

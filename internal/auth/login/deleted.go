@@ -7,8 +7,8 @@ import (
 )
 
 // IsDeleted reports whether the credential with which a client has logged in no longer exists: its
-// user or its delegation token is gone, or its mechanism is off. name is that of the user, or the id
-// of the token. A changed password does not count, because clients get a new one only after the
+// user or its delegation token is gone, or its mechanism is off. name is that of the user, or the
+// id of the token. A changed password does not count, because clients get a new one only after the
 // brokers have it.
 //
 // A Listener with invalid settings cannot tell, so a mistake in them disconnects nobody.

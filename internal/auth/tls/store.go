@@ -92,9 +92,9 @@ func (s Settings) verifiesPeers(usage x509.ExtKeyUsage) bool {
 }
 
 // checkNoTrustStore is called if no trust store is configured, which means trusting Java's store or
-// all of the system's CAs. Like Kafka, it returns an error if this looks like a mistake, for example
-// because ssl.truststore.location is set but empty. A server that requests no client certificates is
-// exempt.
+// all of the system's CAs. Like Kafka, it returns an error if this looks like a mistake, for
+// example because ssl.truststore.location is set but empty. A server that requests no client
+// certificates is exempt.
 //
 // Unlike Kafka, a server never trusts the system's CAs for its clients. Everybody can get a
 // certificate from one of them, and a client's certificate is not checked against a host name.

@@ -26,7 +26,7 @@ const (
 )
 
 // applied is what a data directory remembers of a file: the users and the permissions that a start
-// has applied. Later starts leave these alone, so that none gives back what an operator has revoked.
+// has applied. Later starts leave these alone, so that none gives back what was revoked since.
 // Denials let nobody in, so each start applies them.
 type applied struct {
 	path string
@@ -119,7 +119,7 @@ func (a *applied) read() error {
 	return nil
 }
 
-// noteAll records that all entries of the file are applied, and forgets those that it no longer has.
+// noteAll records that all entries of the file are applied, and forgets all others.
 func (a *applied) noteAll() error { return a.write(slices.Collect(maps.Values(a.inFile))) }
 
 func (a *applied) write(digests []string) error {

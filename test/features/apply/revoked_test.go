@@ -32,7 +32,8 @@ func TestARestartBringsBackNothingThatWasRevoked(t *testing.T) {
 
 	file += "- {principal: User:bob, topic: other, allow: [Describe]}\n"
 	restart("Made 2 changes")
-	if got := c.run("export", "", 0, "deny: [Write]", "allow: [Describe]"); strings.Contains(got, "name: ann") || strings.Contains(got, "Read") {
+	got := c.run("export", "", 0, "deny: [Write]", "allow: [Describe]")
+	if strings.Contains(got, "name: ann") || strings.Contains(got, "Read") {
 		t.Errorf("a restart has brought back the user or its permission:\n%s", got)
 	}
 	kit.Must(t, os.WriteFile(password, []byte("second"), 0o600))
@@ -47,7 +48,8 @@ func TestANewBrokerBringsBackNothingThatWasRevoked(t *testing.T) {
 	if first := kit.MustGet(file.ApplyAtStart(ctx, client, nil, t.TempDir())); len(first.Made) != 2 {
 		t.Fatalf("the first start has made %q, want both ACLs", first.Made)
 	}
-	cluster{t, []string{"--bootstrap-server", addr}}.apply("--execute --prune", "acls: [{principal: User:ann, topic: pay, allow: [Read]}]", 0)
+	c := cluster{t, []string{"--bootstrap-server", addr}}
+	c.apply("--execute --prune", "acls: [{principal: User:ann, topic: pay, allow: [Read]}]", 0)
 	added := kit.MustGet(file.ApplyAtStart(ctx, client, nil, t.TempDir()))
 	if len(added.Made) > 0 || !strings.Contains(added.Summary, "User:ann WRITE") {
 		t.Errorf("a start with an empty directory has the outcome %+v, want no change, and the name of the ACL", added)

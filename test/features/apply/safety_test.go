@@ -143,7 +143,7 @@ func TestAnEntryThatNeverMatchesIsNotCreatedButStaysManageable(t *testing.T) {
 		c.changesNothing("", "acls:\n- {deny: [Read], "+entry+"}", "line 2: ", "would deny nothing")
 	}
 	c.changesNothing("", "acls:\n- {principal: 'User: a', topic: t, allow: [Read]}", "line 2: ", "would allow nothing")
-	c.changesNothing("", "quotas:\n- {user: User:a, limits: {producer_byte_rate: 1}}", "line 2: ", "would limit nobody")
+	c.changesNothing("", "quotas:\n- user: User:a\n  limits: {producer_byte_rate: 1}", "line 2: ", "would limit nobody")
 	c.run("acls --add --deny-principal User:a --operation Read --topic pay*", "", 0)
 	c.run("configs --alter --user User:a --add-config producer_byte_rate=1", "", 0)
 	c.apply("--check", c.run("export", "", 0, "pay*", "user: User:a"), 0)

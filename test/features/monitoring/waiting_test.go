@@ -104,8 +104,11 @@ func TestDoctorSeesControllersAndWaitingNodes(t *testing.T) {
 		t.Errorf("a user without the permission sees the problems of the controller:\n%s", report)
 	}
 
-	kit.AwaitText(t, metricsAt(web), `gregor_problem_age_seconds{kind="node_waiting",subject="controllers"}`,
-		`gregor_certificate_expiry_timestamp_seconds{role="certificate",subject="CN=node2`)
+	// A node that waits has no ACLs yet, so it shows its problems, but no names.
+	kit.AwaitMatch(t, metricsAt(web), `gregor_problems\{kind="node_waiting".* 1\n`)
+	if page := metricsAt(web)(); strings.Contains(page, "CN=node2") {
+		t.Errorf("a waiting node shows names without a login:\n%s", page)
+	}
 	const waits = `, controllers, for \d+ seconds: waiting for a controller`
 	kit.AwaitMatch(t, s.doctor("admin", lost), "broker 2"+waits)
 	kit.AwaitMatch(t, s.doctor("admin", serving, lost), "broker 2"+waits)

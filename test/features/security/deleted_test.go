@@ -15,7 +15,7 @@ func use(c *kit.Conn) error {
 	return err
 }
 
-// withScram returns a setup whose listener CLIENTS has the users ann and bob, and delegation tokens.
+// withScram returns a setup whose listener CLIENTS has the users ann and bob, and tokens.
 func withScram() setup {
 	return setup{
 		listeners: []listener{{"CLIENTS", "SASL_PLAINTEXT", []string{"sasl.enabled.mechanisms=SCRAM-SHA-512"}}},

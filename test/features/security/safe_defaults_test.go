@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -92,4 +94,19 @@ func TestWithAnAuthorizerNamesNeedAUserWhoMayDescribeTheCluster(t *testing.T) {
 	}
 	mayDescribe("ANONYMOUS")
 	sees("", nil)
+}
+
+func TestTheDoctorLogsInForTheNamesOfItsBundle(t *testing.T) {
+	t.Parallel()
+	kit.Needs(t, "tar")
+	b := withUsers().with("web.listener=http://" + freeAddr(t)).start(t)
+	b.createTopic("payroll")
+	login := writeFile(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"+
+		"sasl.jaas.config="+plainModule+` required username="node" password="p";`)
+	kit.AwaitText(t, func() string {
+		bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
+		kit.Tool(kit.Context(t), t, "", "doctor", "--bootstrap-server", b.addr["CLIENTS"], "--command-config", login,
+			"--interval-ms", "1", "--bundle", bundle)
+		return string(kit.MustGet(exec.Command("tar", "-xzOf", bundle).Output()))
+	}, `topic="payroll"`, "gregor_metrics_hidden_series 0")
 }
