@@ -137,6 +137,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} leaves out metrics of topics, groups or partitions. Raise metrics.max.series."
           manual: docs/operate/alerts.md#metricsaredropped
+      - alert: MetricsAreHidden
+        expr: gregor_metrics_hidden_series > 0 and kafka_server_replicamanager_leadercount
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} hides the metrics of topics and groups. Give Prometheus a user with Describe on the cluster."
+          manual: docs/operate/alerts.md#metricsarehidden
   # One alert for each kind of problem. The rest of this file is generated from the program.
   - name: gregor-problems
     rules:

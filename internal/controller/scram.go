@@ -69,10 +69,34 @@ func (m *machine) alterScram(req *kmsg.AlterUserSCRAMCredentialsRequest) decisio
 		}
 		resp.Results = append(resp.Results, scramResult(user, refused[user]))
 	}
+	records = append(records, m.tokensOfDeletedUsers(records)...)
 	if len(records) > maxRecordsPerRequest {
 		return decision{reply: failAll(req, errTooManyRecords)}
 	}
 	return decision{records: records, reply: resp}
+}
+
+// tokensOfDeletedUsers returns the removals of the delegation tokens whose owner loses its last
+// credential. Apache Kafka keeps these tokens, so a deleted user can log in with them for days.
+func (m *machine) tokensOfDeletedUsers(changes []metadata.Record) (removals []metadata.Record) {
+	isDeleted := map[string]bool{}
+	for _, change := range changes {
+		removal, isRemoval := change.(*metadata.RemoveUserScramCredentialRecord)
+		if !isRemoval {
+			continue
+		}
+		hasOther := false
+		for mechanism := range scramHashes {
+			hasOther = hasOther || mechanism != removal.Mechanism && m.hard.image.ScramCredential(mechanism, removal.Name) != nil
+		}
+		isDeleted["User:"+removal.Name] = !hasOther
+	}
+	for token := range m.hard.image.DelegationTokens() {
+		if isDeleted[token.Owner] {
+			removals = append(removals, &metadata.RemoveDelegationTokenRecord{TokenID: token.TokenID})
+		}
+	}
+	return removals
 }
 
 func checkIterations(n int32) *apiError {

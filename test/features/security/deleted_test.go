@@ -70,3 +70,15 @@ func TestTheConnectionsOfARemovedPlainUserAreClosed(t *testing.T) {
 	ann.Ended()
 	getsIn(t, "a connection whose password has changed", use(bob))
 }
+
+func TestTheTokensOfADeletedUserEnd(t *testing.T) {
+	t.Parallel()
+	b := withScram().start(t)
+	ofAnn, _ := b.withNewToken(b.withScram(scram.Auth{User: "ann", Pass: "p"}))
+	ofBob, _ := b.withNewToken(b.withScram(scram.Auth{User: "bob", Pass: "p"}))
+	b.alterUser("bob", "--add-config", "SCRAM-SHA-256=[password=p]")
+	b.alterUser("bob", "--delete-config", "SCRAM-SHA-512")
+	b.alterUser("ann", "--delete-config", "SCRAM-SHA-512")
+	ofAnn.Ended()
+	getsIn(t, "the token of a user who has another credential", use(ofBob))
+}

@@ -233,6 +233,17 @@ tests:
       - {eval_time: 6m, expr: *firing, exp_samples: [{labels: '{alertname="FileDescriptorsRunOut"}', value: 1}]}
       - {eval_time: 8m, expr: *firing, exp_samples: []}
 
+  # Prometheus has no login. That counts for the broker a, but not for the controller b.
+  - interval: 1m
+    input_series:
+      - {series: 'gregor_metrics_hidden_series{job="gregor", instance="a"}', values: "0 9x16 0"}
+      - {series: 'kafka_server_replicamanager_leadercount{job="gregor", instance="a"}', values: "0x18"}
+      - {series: 'gregor_metrics_hidden_series{job="gregor", instance="b"}', values: "2x18"}
+    promql_expr_test:
+      - {eval_time: 15m45s, expr: *firing, exp_samples: []}
+      - {eval_time: 16m, expr: *firing, exp_samples: [{labels: '{alertname="MetricsAreHidden"}', value: 1}]}
+      - {eval_time: 18m, expr: *firing, exp_samples: []}
+
   # The page has no room for all series.
   - interval: 1m
     input_series:
