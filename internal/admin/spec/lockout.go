@@ -81,6 +81,8 @@ func (k *keeper) possibleCallers() []string {
 			principals = append(principals, a.Principal)
 		}
 	}
-	reliesOnACLs := func(principal string) bool { return administers(alter, principal) && !slices.Contains(k.superUsers, principal) }
+	reliesOnACLs := func(principal string) bool {
+		return administers(alter, principal) && !slices.Contains(k.superUsers, principal)
+	}
 	return lists.Filter(lists.Distinct(principals), reliesOnACLs)
 }

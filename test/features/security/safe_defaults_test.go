@@ -1,11 +1,12 @@
 package security
 
 import (
+	"archive/zip"
 	"crypto/tls"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -98,15 +99,16 @@ func TestWithAnAuthorizerNamesNeedAUserWhoMayDescribeTheCluster(t *testing.T) {
 
 func TestTheDoctorLogsInForTheNamesOfItsBundle(t *testing.T) {
 	t.Parallel()
-	kit.Needs(t, "tar")
 	b := withUsers().with("web.listener=http://" + freeAddr(t)).start(t)
 	b.createTopic("payroll")
 	login := writeFile(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"+
 		"sasl.jaas.config="+plainModule+` required username="node" password="p";`)
 	kit.AwaitText(t, func() string {
-		bundle := filepath.Join(t.TempDir(), "bundle.tar.gz")
+		bundle := filepath.Join(t.TempDir(), "bundle.zip")
 		kit.Tool(kit.Context(t), t, "", "doctor", "--bootstrap-server", b.addr["CLIENTS"], "--command-config", login,
 			"--interval-ms", "1", "--bundle", bundle)
-		return string(kit.MustGet(exec.Command("tar", "-xzOf", bundle).Output()))
+		files := kit.MustGet(zip.OpenReader(bundle))
+		defer files.Close()
+		return string(kit.MustGet(fs.ReadFile(files, "brokers/1/metrics.txt")))
 	}, `topic="payroll"`, "gregor_metrics_hidden_series 0")
 }
