@@ -64,7 +64,7 @@ func (k *keeper) refuseLockout(wanted *Cluster, removals []*Change) {
 		for _, c := range removals {
 			if c.acl.isFor(principal) && slices.ContainsFunc(lost, func(n need) bool { return n.isMetBy(*c.acl) }) {
 				c.Refusal = fmt.Sprintf("this command may run as %s, and could then not run again; "+
-					"give the command's user this permission in the file, or remove the ACL with kafka-acls.sh", quoteIfOdd(principal))
+					"give the command's user this permission in the file, or remove the ACL with gregor acls", quoteIfOdd(principal))
 			}
 		}
 	}
