@@ -45,6 +45,11 @@ func (m *Manager) finishMove(p *Partition, l *log.Log) (done bool, err error) {
 	if m.o.AssignDirs != nil && p.refill.Load() != refillUnanswered {
 		m.placements.report(p.key(), m.o.Dirs.DirOf(moved))
 	}
+	// The switch has synced all records. Those of the only copy may still wait for a sync that was
+	// asked of the old log while it was closing.
+	if ld := p.role.Load().leader; ld != nil {
+		ld.advance()
+	}
 	p.advanced()
 	return true, nil
 }
