@@ -171,7 +171,7 @@ func (l *Log) flushSoon(upTo int64) error {
 }
 
 // FlushInBackground makes the records below upTo durable, and then calls the function of OnFlushed,
-// which must be set. It does not block, and does nothing if that flush was already asked for.
+// which must be set. It does not block, and does nothing if that flush is already running.
 func (l *Log) FlushInBackground(upTo int64) {
 	f := &l.flush
 	f.mu.Lock()
@@ -179,7 +179,8 @@ func (l *Log) FlushInBackground(upTo int64) {
 	// A flush could never reach an offset beyond the end. A truncation lowers the end first, and
 	// then f.pending under f.mu, so it is safe to run at any time.
 	upTo = min(upTo, l.EndOffset())
-	if upTo > f.pending {
+	// A truncation that could not begin has lowered f.synced, and has left f.pending as it was.
+	if upTo > f.pending || !f.flushing {
 		l.addPending(upTo)
 	}
 }
