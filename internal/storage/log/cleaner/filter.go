@@ -2,6 +2,7 @@ package cleaner
 
 import (
 	"fmt"
+	"math"
 
 	"gregor/internal/protocol/record"
 )
@@ -143,7 +144,7 @@ func (f *Filter) rebuild(b record.Batch, newHorizon bool) (record.Batch, error) 
 	o := b.BuilderOptions()
 	o.Level = f.Level
 	if newHorizon {
-		o.DeleteHorizon, o.DeleteHorizonMs = true, f.NowMs+f.DeleteRetentionMs
+		o.DeleteHorizon, o.DeleteHorizonMs = true, f.NowMs+min(f.DeleteRetentionMs, math.MaxInt64-f.NowMs)
 	}
 	if f.builder == nil {
 		f.builder = record.NewBuilder(o)
