@@ -106,7 +106,8 @@ func common(c Config) []string {
 		"share.coordinator.state.topic.replication.factor=1",
 		"share.coordinator.state.topic.min.isr=1",
 		"group.initial.rebalance.delay.ms=0",
-		"web.listener=http://localhost:0", // gregor is measured with its metrics
+		"log.flush.interval.messages=9223372036854775807", // Kafka's default, so that neither syncs the only copy
+		"web.listener=http://localhost:0",                 // gregor is measured with its metrics
 	}
 	if !c.usualTimes {
 		lines = append(lines, "log.retention.check.interval.ms=100", "log.segment.delete.delay.ms=100")
