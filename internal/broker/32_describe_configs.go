@@ -66,11 +66,16 @@ func (n *node) describe(requested *kmsg.DescribeConfigsRequestResource) ([]confi
 		if image.Topic(name) == nil {
 			return nil, refused{kerr.UnknownTopicOrPartition, ""}
 		}
-		v, err := config.Topic(n.config.Load(), image.Config(metadata.TopicConfig, name))
+		overrides := image.Config(metadata.TopicConfig, name)
+		v, err := config.Topic(n.config.Load(), overrides)
 		if err != nil {
 			return nil, err
 		}
-		return v.Describe(), nil
+		entries := v.Describe()
+		if n.showLongestRetention != nil {
+			n.showLongestRetention(entries, overrides)
+		}
+		return entries, nil
 	case kmsg.ConfigResourceTypeBroker:
 		if name == "" {
 			return n.config.DescribeDefaults(), nil

@@ -82,6 +82,9 @@ type Options struct {
 	// TellSettings adds some of this broker's settings to the tagged fields of a DescribeLogDirs
 	// response, so that the partition balancer can compare them between brokers. It may be nil.
 	TellSettings func(question, answer *kmsg.Tags)
+	// ShowLongestRetention corrects the description of a topic if another broker would keep its
+	// records longer. It may be nil.
+	ShowLongestRetention func(entries []config.Entry, overrides map[string]string)
 	// TellLeaving adds to a DescribeCluster response that the node will stop. It may be nil.
 	TellLeaving func(question, answer *kmsg.Tags)
 	Logger      *slog.Logger
@@ -155,6 +158,7 @@ func New(o Options) *Broker {
 	b.backups = o.Backups
 	b.tellSettings = o.TellSettings
 	b.tellLeaving = o.TellLeaving
+	b.showLongestRetention = o.ShowLongestRetention
 	b.activeController = o.ActiveController
 	b.otherBroker = o.OtherBroker
 	b.validator, b.schemasTopic = o.Validator, o.SchemasTopic

@@ -45,6 +45,8 @@ type node struct {
 	log           *slog.Logger
 	now           func() time.Time
 
+	showLongestRetention func([]config.Entry, map[string]string) // the option of that name; may be nil
+
 	table   *server.Table
 	apiKeys []kmsg.ApiVersionsResponseApiKey // the public APIs of table, shared by all ApiVersions responses
 	// apiKeysWithOld replaces apiKeys while old.clients.enable is true.

@@ -103,29 +103,21 @@ func (c Cleanup) isUnlimited(name string) bool {
 	return isKnown && limit < 0
 }
 
-// Limits are the numbers of a [Cleanup]. A higher one keeps more, and math.MaxInt64 is no limit.
-type Limits struct {
-	RetentionMs, RetentionBytes                               int64
-	MinCompactionLagMs, MaxCompactionLagMs, DeleteRetentionMs int64
-}
-
-// Limits returns the limits that are certainly in force. A value that the cleanup policy does not
-// use, or that cannot be parsed, counts as no limit.
-func (c Cleanup) Limits() Limits {
-	limit := func(policy, name string) int64 {
-		value, isKnown := c.value(name).(int64)
-		if !isKnown || value < 0 || !c.hasPolicy(policy, false) {
-			return math.MaxInt64
+// Limits returns the limits that are certainly in force, by the name of the topic setting. A higher
+// one keeps more, and math.MaxInt64 is no limit. That is also the result for a value that the
+// cleanup policy does not use, or that cannot be parsed.
+func (c Cleanup) Limits() map[string]int64 {
+	limits := map[string]int64{}
+	for name, policy := range map[string]string{
+		"retention.ms": "delete", "retention.bytes": "delete",
+		"min.compaction.lag.ms": "compact", "max.compaction.lag.ms": "compact", "delete.retention.ms": "compact",
+	} {
+		limits[name] = math.MaxInt64
+		if value, isKnown := c.value(name).(int64); isKnown && value >= 0 && c.hasPolicy(policy, false) {
+			limits[name] = value
 		}
-		return value
 	}
-	return Limits{
-		RetentionMs:        limit("delete", "retention.ms"),
-		RetentionBytes:     limit("delete", "retention.bytes"),
-		MinCompactionLagMs: limit("compact", "min.compaction.lag.ms"),
-		MaxCompactionLagMs: limit("compact", "max.compaction.lag.ms"),
-		DeleteRetentionMs:  limit("compact", "delete.retention.ms"),
-	}
+	return limits
 }
 
 // Removal describes a change to a topic setting that can cause records to be deleted sooner, such

@@ -74,6 +74,7 @@ func (n *Node) newBroker() {
 		ActiveController:     n.plane.Controller().Leader,
 		OtherBroker:          n.broker.shares.settingsLinks.To,
 		FitCoordinatorTopics: n.fitCoordinatorTopics,
+		ShowLongestRetention: n.dynamicConfig.ShowLongestRetention,
 
 		NodeID:     n.NodeID(),
 		ClusterID:  n.ClusterID(),

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"gregor/internal/base/health"
 	"gregor/internal/config"
@@ -64,12 +65,12 @@ func changesOtherCleanups(delta *metadata.Delta, image *metadata.Image, self int
 
 // keepAsLongAs raises the limits of c that are lower than the given ones. The cleanup policy stays,
 // because it also decides whether records need a key.
-func keepAsLongAs(c *log.Config, limits config.Limits) {
-	c.RetentionMs = longerRetention(c.RetentionMs, limits.RetentionMs)
-	c.RetentionBytes = longerRetention(c.RetentionBytes, limits.RetentionBytes)
-	c.MinCompactionLagMs = max(c.MinCompactionLagMs, limits.MinCompactionLagMs)
-	c.MaxCompactionLagMs = max(c.MaxCompactionLagMs, limits.MaxCompactionLagMs)
-	c.DeleteRetentionMs = max(c.DeleteRetentionMs, limits.DeleteRetentionMs)
+func keepAsLongAs(c *log.Config, limits map[string]int64) {
+	c.RetentionMs = longerRetention(c.RetentionMs, limits["retention.ms"])
+	c.RetentionBytes = longerRetention(c.RetentionBytes, limits["retention.bytes"])
+	c.MinCompactionLagMs = max(c.MinCompactionLagMs, limits["min.compaction.lag.ms"])
+	c.MaxCompactionLagMs = max(c.MaxCompactionLagMs, limits["max.compaction.lag.ms"])
+	c.DeleteRetentionMs = max(c.DeleteRetentionMs, limits["delete.retention.ms"])
 }
 
 func longerRetention(own, other int64) int64 {
@@ -77,6 +78,28 @@ func longerRetention(own, other int64) int64 {
 		return -1
 	}
 	return max(own, other)
+}
+
+// ShowLongestRetention puts the limits that are in force into the description of a topic. Mirrors
+// and backups copy these values, so a shorter one would delete the records of the copy.
+func (p *Dynamic) ShowLongestRetention(entries []config.Entry, overrides map[string]string) {
+	others := *p.others.Load()
+	if len(others) == 0 {
+		return
+	}
+	longest := p.live.Load().Cleanup().With(overrides).Limits()
+	for _, other := range others {
+		limits := other.cleanup.With(overrides).Limits()
+		for i, e := range entries {
+			if limit := limits[e.Name]; limit > longest[e.Name] {
+				longest[e.Name] = limit
+				if strings.HasPrefix(e.Name, "retention.") {
+					limit = longerRetention(0, limit)
+				}
+				entries[i].Value = new(strconv.FormatInt(limit, 10))
+			}
+		}
+	}
 }
 
 // longestOffsetsRetentionMs returns the highest offsets.retention.minutes that a broker has
