@@ -44,7 +44,7 @@ func (n *Node) openReplicas(ctx context.Context) error {
 		settings.ReplicaPublisher{NodeID: n.NodeID(), Replicas: n.broker.replicas},
 		&groupPublisher{groups: n.broker.groups},
 		n.broker.transactions.MarkersPublisher(),
-		broker.QuotaPublisher{Server: n.broker.server},
+		broker.ClientsPublisher{Server: n.broker.server},
 		telemetryPublisher{n.broker.server.Telemetry(), n.log, &n.problems},
 		n.broker.registration,
 		n.broker.balancer,

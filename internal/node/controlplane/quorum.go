@@ -45,7 +45,7 @@ func (q *quorum) Open(ctx context.Context) error {
 		}
 	}
 	if q.server != nil {
-		if err := q.controller.AddControllerPublisher(ctx, broker.QuotaPublisher{Server: q.server}); err != nil {
+		if err := q.controller.AddControllerPublisher(ctx, broker.ClientsPublisher{Server: q.server}); err != nil {
 			return err
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"gregor/internal/metadata"
 )
 
-// QuotaPublisher applies changes of the clients' quotas and credentials in the metadata to a broker
-// or controller listener.
-type QuotaPublisher struct {
+// ClientsPublisher applies changes of the quotas and credentials in the metadata to a broker or
+// controller listener.
+type ClientsPublisher struct {
 	Server interface { // a [Broker] or a [ControllerListener]
 		SetQuotas(before, image *metadata.Image)
 		SetCredentials(image *metadata.Image)
@@ -14,7 +14,7 @@ type QuotaPublisher struct {
 }
 
 // Publish implements metadata.Publisher.
-func (p QuotaPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
+func (p ClientsPublisher) Publish(delta *metadata.Delta, image *metadata.Image) {
 	if delta.QuotasChanged() {
 		p.Server.SetQuotas(delta.Base(), image)
 	}
