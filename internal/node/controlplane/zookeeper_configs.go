@@ -13,9 +13,8 @@ import (
 	"gregor/internal/metadata"
 )
 
-// AddScramUsers writes SCRAM credentials to the ZooKeeper that v names, as kafka-configs
-// --zookeeper does. The cluster need not exist yet. AddScramUsers does not wait until a controller
-// has applied the credentials.
+// AddScramUsers writes the first SCRAM credentials of a new cluster to the ZooKeeper that v names.
+// It leaves an existing cluster alone, where a user may be deleted or have another password.
 func AddScramUsers(ctx context.Context, v *config.Values, users []*metadata.UserScramCredentialRecord) error {
 	o, err := ZooKeeperOptions(v, nil)
 	if err != nil {
@@ -26,6 +25,9 @@ func AddScramUsers(ctx context.Context, v *config.Values, users []*metadata.User
 		return err
 	}
 	defer t.Close()
+	if exists, err := t.HasCluster(ctx); exists || err != nil {
+		return err
+	}
 	for _, user := range users {
 		if err := t.SetScramCredential(ctx, user); err != nil {
 			return fmt.Errorf("cannot store the user %s in ZooKeeper: %w", user.Name, err)

@@ -63,7 +63,7 @@ func TestBitnamiVariables(t *testing.T) {
 }
 
 // A broker configured with Bitnami's environment variables must authenticate to ZooKeeper with
-// SASL, and create its SCRAM users there.
+// SASL, and create its SCRAM users there at its first start.
 func TestBitnamiVariablesOnZooKeeper(t *testing.T) {
 	t.Parallel()
 	b := &broker{t: t, addr: map[string]string{"INTERNAL": freeAddr(t)}}
@@ -91,4 +91,13 @@ func TestBitnamiVariablesOnZooKeeper(t *testing.T) {
 		return b.enter("INTERNAL", nil, scram.Auth{User: "ann", Pass: "of-ann"}.AsSha256Mechanism())
 	})
 	staysOut(t, "a client without a login", b.enter("INTERNAL", nil, nil))
+
+	login := writeFile(t, "client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-256\n"+
+		`sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="user" password="of-broker";`)
+	kit.MustTool(t, "configs", "--bootstrap-server", b.addr["INTERNAL"], "--command-config", login,
+		"--alter", "--user", "ann", "--delete-config", "SCRAM-SHA-256")
+	b.stop()
+	b.process = kit.StartProcess(t, b.command("container"))
+	kit.AwaitText(t, b.log, "Kafka Server started")
+	staysOut(t, "a deleted user after a restart", b.enter("INTERNAL", nil, scram.Auth{User: "ann", Pass: "of-ann"}.AsSha256Mechanism()))
 }

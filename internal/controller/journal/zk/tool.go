@@ -32,6 +32,16 @@ func OpenTool(ctx context.Context, o Options) (*Tool, error) {
 // Close ends the session.
 func (t *Tool) Close() { t.c.Close() }
 
+// HasCluster reports whether a broker has ever started with this ZooKeeper.
+func (t *Tool) HasCluster(ctx context.Context) (has bool, err error) {
+	err = t.c.inSession(ctx, func(s *session) error {
+		id, err := s.exists(ctx, clusterIDPath)
+		has = id != nil
+		return err
+	})
+	return has, err
+}
+
 // Brokers returns the ids of the running brokers.
 func (t *Tool) Brokers(ctx context.Context) (ids []string, err error) {
 	err = t.c.inSession(ctx, func(s *session) (err error) {
