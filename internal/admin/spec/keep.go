@@ -252,7 +252,7 @@ func (k *keeper) ofACL(a *ACL) string {
 		return "a mirror may have copied it"
 	case a.isOnTopic() && k.isInternal(a.Name) && slices.ContainsFunc(k.keptInternal, a.covers):
 		return "it guards an internal topic that the file lacks"
-	case a.denies():
+	case a.denies(), a.Operation == "READ", a.Operation == "WRITE": // The command touches no record.
 		return ""
 	case k.caller != "" && a.Principal == "User:"+k.caller && !slices.Contains(k.superUsers, a.Principal):
 		return "this command may need it"

@@ -58,26 +58,36 @@ func readApplied(ctx context.Context, cluster spec.Client, wanted spec.Cluster, 
 	missing := lists.Filter(plan.Changes, func(c *spec.Change) bool { return c.Action == spec.Create })
 	err = a.read()
 	if errors.Is(err, fs.ErrNotExist) {
-		// A new broker, or one with a new disk, remembers nothing. If the cluster has some of the
-		// file's ACLs, another broker has applied the file, so what is missing may be revoked.
-		missingACLs := lists.Filter(missing, func(c *spec.Change) bool { return c.Part == spec.ACLs })
-		if len(about.Brokers) > 1 && len(missingACLs) < len(wanted.ACLs) {
-			for _, c := range missing {
-				a.done[a.inFile[entryOf(c)]] = true
+		if wasApplied(wanted, missing) {
+			for _, digest := range a.inFile {
+				a.done[digest] = true
 			}
 		}
-		// Write before any change, or a start that fails halfway would take its own ACLs for those.
+		// Write before any change, or a start that fails halfway would take its own changes for
+		// those of another broker.
 		err = a.write(slices.Collect(maps.Keys(a.done)))
 	}
 	for _, c := range missing {
-		if a.has(entryOf(c)) {
+		if a.has(spec.Place{Part: c.Part, Name: c.Name}) {
 			revoked = append(revoked, c.Resource())
 		}
 	}
 	return a, lists.Distinct(revoked), err
 }
 
-func entryOf(c *spec.Change) spec.Place { return spec.Place{Part: c.Part, Name: c.Name} }
+// wasApplied answers for a broker that remembers nothing, such as one with a new disk. A cluster
+// that has some of the file's ACLs has seen the file, so what differs now may be revoked. Users
+// count only in a file without ACLs, because a new cluster may have been formatted with one.
+func wasApplied(wanted spec.Cluster, missing []*spec.Change) bool {
+	lacks := map[string]bool{}
+	for _, c := range missing {
+		lacks[c.Name] = true
+	}
+	if len(wanted.ACLs) > 0 {
+		return slices.ContainsFunc(wanted.ACLs, func(a spec.ACL) bool { return !lacks[a.String()] })
+	}
+	return slices.ContainsFunc(wanted.Users, func(u spec.User) bool { return !lacks[u.Name] })
+}
 
 func digestsOf(c spec.Cluster, clusterID string) (map[spec.Place]string, error) {
 	digests := map[spec.Place]string{}

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -40,29 +41,36 @@ func TestARestartBringsBackNothingThatWasRevoked(t *testing.T) {
 	restart("+ user ann")
 }
 
-func TestANewBrokerBringsBackNothingThatWasRevoked(t *testing.T) {
-	t.Parallel()
-	addr := kit.StartCluster(t, kit.ClusterOptions{Nodes: 3, Extra: []string{authorizer, "super.users=User:ANONYMOUS"}}).Node(1).Addr
-	ctx, client := kit.Context(t), connect.Through(kit.Client(t, addr))
-	file := kit.MustGet(apply.ReadForStart(write(t, "acls: [{principal: User:ann, topic: pay, allow: [Read, Write]}]"), os.Getenv))
-	if first := kit.MustGet(file.ApplyAtStart(ctx, client, nil, t.TempDir())); len(first.Made) != 2 {
-		t.Fatalf("the first start has made %q, want both ACLs", first.Made)
-	}
-	c := cluster{t, []string{"--bootstrap-server", addr}}
-	c.apply("--execute --prune", "acls: [{principal: User:ann, topic: pay, allow: [Read]}]", 0)
-	added := kit.MustGet(file.ApplyAtStart(ctx, client, nil, t.TempDir()))
-	if len(added.Made) > 0 || !strings.Contains(added.Summary, "User:ann WRITE") {
-		t.Errorf("a start with an empty directory has the outcome %+v, want no change, and the name of the ACL", added)
+func TestABrokerWithAnEmptyDirectoryBringsBackNothingThatWasRevoked(t *testing.T) {
+	users := fmt.Sprintf("users: [{name: ann, password: {file: '%s'}}, {name: bob, password: {file: '%[1]s'}}]\n", write(t, "old"))
+	for name, acls := range map[string]string{"only users": "", "ACLs": "acls: [{principal: User:ann, topic: pay, allow: [Read, Write]}]"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			addr := kit.Start(t, kit.Options{Extra: []string{authorizer, "super.users=User:ANONYMOUS"}}).Addr
+			client, file := connect.Through(kit.Client(t, addr)), kit.MustGet(apply.ReadForStart(write(t, users+acls), os.Getenv))
+			hasOtherPassword := func(context.Context, string, string, string) (has, isKnown bool) { return false, true }
+			start := func() apply.Outcome {
+				return kit.MustGet(file.ApplyAtStart(kit.Context(t), client, hasOtherPassword, t.TempDir()))
+			}
+			start()
+			c := cluster{t, []string{"--bootstrap-server", addr}}
+			c.run("configs --alter --user ann --delete-config SCRAM-SHA-512", "", 0)
+			c.run("acls --remove --force --allow-principal User:ann --operation Write --topic pay", "", 0)
+			if again := start(); len(again.Made) > 0 || !strings.Contains(again.Summary, "user ann") {
+				t.Errorf("the second start has the outcome %+v, want no change, and the name of the deleted user", again)
+			}
+		})
 	}
 }
 
 func TestPruneNeverLocksItsUserOut(t *testing.T) {
 	c, _ := startForHandover(t)
 	const topics, others = "topics: [{name: orders}]\n", "- {principal: User:shop, topic: orders, allow: [Write]}\n"
-	const own = "- {principal: User:ANONYMOUS, topic: '*', allow: [DescribeConfigs]}\n"
+	const own = "- {principal: User:ANONYMOUS, topic: '*', allow: [DescribeConfigs, Read]}\n"
 	c.apply("--execute", topics+oldAdministrator+own+others+"- {principal: 'User:*', topic: '*', allow: [Describe]}", 0)
 	c.changesNothing("--prune", topics+"acls:\n"+others, "allow User:* DESCRIBE on topic *", "could then not run again")
 	file := topics + "acls:\n" + others + "- {principal: User:ANONYMOUS, topic: '*', allow: [Describe]}"
-	c.apply("--execute --prune", file, 0, "DESCRIBE_CONFIGS on topic * (this command may need it)", "Made 2 changes")
+	c.apply("--execute --prune", file, 0, "DESCRIBE_CONFIGS on topic * (this command may need it)",
+		"- ACL allow User:ANONYMOUS READ on topic *", "Made 3 changes")
 	c.apply("--check --prune", file, 0)
 }
