@@ -28,8 +28,10 @@ func (s *Server) debug(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case s.o.Logs == nil:
 		text(w, http.StatusNotFound, "Set web.debug.enable=true for profiles and logs.")
+	case name == "/debug/logs" && s.hidesNames(r):
+		text(w, http.StatusUnauthorized, "The log has names, so it needs the login of a user with Describe on the cluster.")
 	case name == "/debug/logs":
-		s.logs(w, r)
+		text(w, http.StatusOK, string(s.o.Logs()))
 	case name == "profile":
 		if err := pprof.StartCPUProfile(&profile); err != nil {
 			text(w, http.StatusConflict, err.Error())
@@ -50,15 +52,6 @@ func (s *Server) debug(w http.ResponseWriter, r *http.Request) {
 	default:
 		text(w, http.StatusNotFound,
 			"There are /debug/logs, and below /debug/pprof/: profile?seconds=N, mutex?seconds=N, heap, allocs, goroutine.")
-	}
-}
-
-func (s *Server) logs(w http.ResponseWriter, r *http.Request) {
-	switch may, ok := s.maySeeNames(w, r); {
-	case may:
-		text(w, http.StatusOK, string(s.o.Logs()))
-	case ok:
-		text(w, http.StatusUnauthorized, "The log has names, so it needs the login of a user with Describe on the cluster.")
 	}
 }
 

@@ -38,9 +38,9 @@ type Options struct {
 	// Metrics writes the node's metrics to a page. Calls never overlap. If Metrics is nil, the
 	// listener serves only the console.
 	Metrics func(context.Context, *metrics.Page)
-	// MaySeeNames reports whether a request may see the names of topics, groups and users. If ok
-	// is false, it has sent a refusal. If MaySeeNames is nil, everybody may.
-	MaySeeNames func(http.ResponseWriter, *http.Request) (may, ok bool)
+	// MaySeeNames reports whether a request may see the names of topics, groups and users. If it
+	// is nil, everybody may.
+	MaySeeNames func(*http.Request) bool
 	// Health and Ready return an error if the node is not healthy or not ready, respectively.
 	// Ready(true) checks whether a node of the cluster can safely be stopped.
 	Health func() error
@@ -230,25 +230,19 @@ func mayStop(stopCost func(context.Context) (string, error)) http.HandlerFunc {
 	}
 }
 
-func (s *Server) maySeeNames(w http.ResponseWriter, r *http.Request) (may, ok bool) {
-	if s.o.MaySeeNames == nil {
-		return true, true
-	}
-	return s.o.MaySeeNames(w, r)
+func (s *Server) hidesNames(r *http.Request) bool {
+	return s.o.MaySeeNames != nil && !s.o.MaySeeNames(r)
 }
 
 func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
-	may, ok := s.maySeeNames(w, r)
-	if !ok {
-		return
-	}
+	page := &metrics.Page{OpenMetrics: strings.Contains(r.Header.Get("Accept"), "application/openmetrics-text")}
+	page.HidesNames = s.hidesNames(r)
 	select {
 	case s.pages <- struct{}{}:
 		defer func() { <-s.pages }()
 	case <-r.Context().Done():
 		return
 	}
-	page := &metrics.Page{OpenMetrics: strings.Contains(r.Header.Get("Accept"), "application/openmetrics-text"), HidesNames: !may}
 	s.fill(r.Context(), page)
 	w.Header().Set("Content-Type", page.ContentType())
 	w.Header().Set("X-Content-Type-Options", "nosniff")

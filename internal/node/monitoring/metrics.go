@@ -52,10 +52,7 @@ func (h *Listener) scrape(ctx context.Context, page *metrics.Page) {
 
 // maySeeNames is [web.Options.MaySeeNames] for a node with an authorizer. A node that is starting
 // knows no users and no ACLs yet.
-func (h *Listener) maySeeNames(w http.ResponseWriter, r *http.Request) (may, ok bool) {
+func (h *Listener) maySeeNames(r *http.Request) bool {
 	guard := h.guard.Load()
-	if guard == nil {
-		return false, true
-	}
-	return guard.MayDescribeCluster(w, r)
+	return guard != nil && guard.MayDescribeCluster(r)
 }

@@ -85,12 +85,12 @@ func (g *Guard) rebuild() {
 	if old.reading.IsCurrent(v) {
 		return
 	}
-	// Once a running registry requires authentication, it keeps requiring it. Otherwise removing
-	// the broker's last listener with logins would silently open the registry to anonymous clients.
 	read := readPolicy
 	if g.isOfWeb {
 		read = readWebPolicy
 	}
+	// Once a running registry requires authentication, it keeps requiring it. Otherwise removing
+	// the broker's last listener with logins would silently open the registry to anonymous clients.
 	next := read(v, g.o.Own, old.secured)
 	if next.err == nil && next.sasl != nil {
 		next.logins, next.err = login.NewListener(v, next.sasl.Name, g.o.Image)

@@ -36,36 +36,29 @@ func readWebPolicy(v *config.Values, own config.Listener, wasSecured bool) *poli
 	return p
 }
 
-// MayDescribeCluster reports whether the client of a request has Describe on the cluster. A request
-// needs no login, but if it has a wrong one, the refusal has been sent and ok is false.
-func (g *Guard) MayDescribeCluster(w http.ResponseWriter, r *http.Request) (may, ok bool) {
+// MayDescribeCluster reports whether the client of a request has Describe on the cluster. A failed
+// login is only logged. A scraper sends one login to all nodes, although a controller may not know
+// its user, and it must still get the metrics that are open to everybody.
+func (g *Guard) MayDescribeCluster(r *http.Request) bool {
 	p, c := g.current(), g.callerOf(r)
-	if g.cannotCheck(p) {
-		return false, true
-	}
 	exposesSecrets := p.sasl != nil && listeners.UsesTLS(*p.sasl) && !listeners.UsesTLS(p.own) && !p.own.IsLoopback()
 	if exposesSecrets && r.Header.Get("Authorization") != "" {
-		http.Error(w, "The login has crossed the network unencrypted. Use https in web.listener.", http.StatusForbidden)
-		return false, false
+		c.loginFailed("", "", errors.New("the login has crossed the network unencrypted; use https in web.listener"))
+		return false
 	}
-	switch err := c.logIn(p, r); {
-	case errors.Is(err, errBusy):
-		http.Error(w, "Too many passwords are waiting to be checked. Try again.", http.StatusTooManyRequests)
-		return false, false
-	case err != nil:
-		http.Error(w, "The login has failed. The log of the node has the cause.", http.StatusUnauthorized)
-		return false, false
+	if g.cannotCheck(p) || c.logIn(p, r) != nil {
+		return false
 	}
 	const describe, cluster = kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeCluster
 	if c.Principal != anonymous || !p.secured {
-		return g.o.Authorizer.Authorize(c.Client, describe, cluster, acl.ClusterName).Allowed, true
+		return g.o.Authorizer.Authorize(c.Client, describe, cluster, acl.ClusterName).Allowed
 	}
 	// Where clients must log in, User:ANONYMOUS is often a super user for the sake of the nodes, and
 	// User:* means those who have logged in. So only an ACL for exactly this purpose counts.
 	index := g.o.Authorizer.Index()
 	if index == nil {
-		return false, true
+		return false
 	}
 	d := index.Decide(c.Client, describe, cluster, acl.ClusterName)
-	return d.Allows() && d.ACL.Principal == anonymous && kmsg.ACLOperation(d.ACL.Operation) == describe, true
+	return d.Allows() && d.ACL.Principal == anonymous && kmsg.ACLOperation(d.ACL.Operation) == describe
 }

@@ -86,11 +86,10 @@ func TestWithAnAuthorizerNamesNeedAUserWhoMayDescribeTheCluster(t *testing.T) {
 	mayDescribe("*")
 	sees("ann:p@", nil)
 	seesNoNames("", nil) // User:ANONYMOUS is a super user, too.
-	for url, want := range map[string]string{
-		"prometheus:wrong@" + web + "/metrics": "status 401", web + "/health": "status 200", web + "/ready": "status 200",
-	} {
-		if got := page(t, "https://"+url, (*identity)(nil).client()); !strings.HasPrefix(got, want) {
-			t.Errorf("%s: got %s, want %s", url, got, want)
+	seesNoNames("prometheus:wrong@", nil)
+	for _, path := range []string{"/health", "/ready"} {
+		if got := page(t, "https://"+web+path, (*identity)(nil).client()); !strings.HasPrefix(got, "status 200") {
+			t.Errorf("%s: got %s, want status 200", path, got)
 		}
 	}
 	mayDescribe("ANONYMOUS")
