@@ -20,6 +20,7 @@ import (
 	"gregor/internal/admin/console/cluster"
 	"gregor/internal/admin/console/pages"
 	"gregor/internal/admin/console/view"
+	"gregor/internal/base/lists"
 )
 
 // loginCooldown is the minimum pause after each login attempt, which slows down password guessing.
@@ -80,7 +81,10 @@ func (c *Console) connect(ctx context.Context, user, password string) (*cluster.
 	}
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
-	for _, name := range c.o.Mechanisms {
+	// The user's own mechanisms come first, or the broker would count a failed login for a right
+	// password. A wrong one still takes all, so that its time does not tell which users exist.
+	own := lists.Filter(c.o.Mechanisms, c.o.PasswordVersion(user).Has)
+	for _, name := range lists.Distinct(append(own, c.o.Mechanisms...)) {
 		kafka, err := cluster.New(c.o.Addr, c.o.Dial, mechanism(name, user, password))
 		if err != nil {
 			return nil, err

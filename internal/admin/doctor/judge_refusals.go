@@ -63,8 +63,8 @@ func severityOfRefusal(row refusal.Row, now time.Time) Status {
 	switch {
 	case row.Reason == refusal.OldClient: // The check of problems names these clients.
 		return StatusOK
-	// The console finds out by trying what its user may see, and which mechanism has the password.
-	// It shows its user all other refusals. Only somebody who keeps guessing passwords is news.
+	// The console finds out by trying what its user may see, and shows its user all other refusals.
+	// Only somebody who keeps guessing passwords is news.
 	case row.ClientID == ConsoleClientID && (row.Reason != refusal.LoginFailed || !row.GoesOn(now)):
 		return StatusOK
 	case age > refusal.Recent && stopsRecords(row):

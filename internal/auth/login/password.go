@@ -63,6 +63,14 @@ type PasswordVersion struct {
 	token *metadata.DelegationTokenRecord
 }
 
+// Has reports whether the user has a password for a mechanism, which is PLAIN or one of SCRAM.
+func (v PasswordVersion) Has(mechanism string) bool {
+	if mechanism == sasl.Plain {
+		return v.plain != ""
+	}
+	return v.scram[scramNumbers[mechanism]-1] != nil
+}
+
 // PasswordVersion returns a value that changes whenever the named user's credentials do. It is
 // cheap, because it hashes no password. The Listener must have been created with a metadata image.
 func (l *Listener) PasswordVersion(name string) PasswordVersion {

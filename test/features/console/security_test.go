@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,6 +83,9 @@ func TestSecurity(t *testing.T) {
 
 	b.submit("logout")
 	b.submit("login", "user=alice", "password=second")
+	if strings.Contains(s.Log(), "user=alice mechanism=") {
+		t.Errorf("the right password of alice is logged as a failed login:\n%s", s.Log())
+	}
 	if got := b.text(".lane a"); got != "orders" {
 		t.Errorf("alice sees the topics %q, want only orders", got)
 	}

@@ -95,7 +95,7 @@ func user(ctx context.Context, r *Request, p *view.Page) error {
 	p.Title = u.User
 	p.Add(view.Section{Table: userTable(r, []scramUser{u})},
 		view.Act("set-password", "Set password", "Clients with the old password can no longer connect.", view.Password()).Confirmed(u.User),
-		view.Act("delete-user", "Delete user", "The user is logged out of the console. The user's ACLs and quotas stay.").Confirmed(u.User))
+		view.Act("delete-user", "Delete user", "Its connections and delegation tokens end. Its ACLs and quotas stay.").Confirmed(u.User))
 	return nil
 }
 
