@@ -11,27 +11,22 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
 )
 
 // The reasons why bytes are not text.
 var (
 	ErrNotUTF8 = errors.New("not valid UTF-8")
-	// ErrZeroByte is what UTF-16 without a mark, binary data and the end of a torn file give.
-	ErrZeroByte = errors.New("it has a zero byte, so it is not text in UTF-8")
+	// ErrZeroByte is what UTF-16 without a mark, binary data and the end of a torn file give, and a
+	// damaged character of UTF-16.
+	ErrZeroByte = errors.New("it has a zero byte or a damaged character, so it is not text")
 )
 
 // Decode returns the text of a file. The error names the line that is not text.
 func Decode(data []byte) (string, error) {
-	text := FollowMark(data)
-	at, err := firstFault(text)
-	if err == nil && !utf8.Valid(data) { // The library has converted UTF-16, and replaced what is damaged.
-		at = bytes.IndexRune(text, utf8.RuneError)
-		if at >= 0 {
-			err = errors.New("a character of UTF-16 is damaged")
-		}
-	}
-	if err != nil {
+	text, _ := io.ReadAll(NewReader(bytes.NewReader(data))) // The library replaces, and does not fail.
+	if at, err := firstFault(text); err != nil {
 		before := bytes.ReplaceAll(text[:at], []byte("\r\n"), []byte("\n"))
 		line := 1 + bytes.Count(before, []byte("\n")) + bytes.Count(before, []byte("\r"))
 		return "", fmt.Errorf("line %d: %w; save the file as UTF-8", line, err)
@@ -66,14 +61,12 @@ func firstFault(text []byte) (at int, err error) {
 // FollowMark removes a byte-order mark, and converts what it marks as UTF-16 to UTF-8. It leaves
 // all other bytes as they are. It is for formats that have a rule of their own for invalid UTF-8.
 func FollowMark(data []byte) []byte {
-	if !mayBeginMark(data) {
+	if len(data) == 0 || data[0] < utf8.RuneSelf {
 		return data
 	}
 	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // The library replaces, and does not fail.
 	return text
 }
-
-func mayBeginMark(data []byte) bool { return len(data) > 0 && data[0] >= utf8.RuneSelf }
 
 // NewReader is [FollowMark] for a stream. The caller must [Check] each line.
 func NewReader(in io.Reader) io.Reader { return &reader{in: bufio.NewReaderSize(in, 64<<10)} }
@@ -92,9 +85,20 @@ func (r *reader) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		r.text = r.in
-		if mayBeginMark(first) {
-			r.text = transform.NewReader(r.in, unicode.BOMOverride(transform.Nop))
+		if first[0] >= utf8.RuneSelf {
+			r.text = transform.NewReader(r.text, unicode.BOMOverride(transform.Nop))
+		}
+		if first[0] >= 0xFE { // UTF-8 never has these bytes.
+			r.text = transform.NewReader(r.text, runes.Map(zeroIfDamaged))
 		}
 	}
 	return r.text.Read(p)
+}
+
+// zeroIfDamaged makes [Check] refuse what the library has put in place of a damaged character.
+func zeroIfDamaged(r rune) rune {
+	if r == utf8.RuneError {
+		return 0
+	}
+	return r
 }

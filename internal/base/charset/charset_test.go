@@ -32,11 +32,18 @@ func TestWhatIsNotTextIsRefusedWithItsLine(t *testing.T) {
 		"a\x00\n\x00":                   "line 1: it has a zero byte",
 		"\xe9\n\x00\x00":                "line 2: it has a zero byte",
 		"\xff\xfe\x00\x00a\x00\x00\x00": "line 1: it has a zero byte",
-		"\xff\xfea\x00\n\x00b":          "line 2: a character of UTF-16 is damaged",
+		"\xff\xfea\x00\n\x00b":          "line 2: it has a zero byte or a damaged character",
 	} {
 		if got, err := Decode([]byte(data)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q gives %q, %v; want %q", data, got, err, want)
 		}
+	}
+}
+
+func TestADamagedCharacterOfUTF16InAStreamIsRefused(t *testing.T) {
+	text, err := io.ReadAll(NewReader(strings.NewReader("\xff\xfea\x00\x00\xd8b\x00")))
+	if err != nil || Check(text) == nil {
+		t.Errorf("got %q and %v, want text that Check refuses", text, err)
 	}
 }
 
