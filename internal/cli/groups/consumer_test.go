@@ -55,3 +55,19 @@ classic         127.0.0.1:PORT_  (1)      -                    Empty            
 		{Args: "--describe --group live --output json", Code: 1, Err: "Group live is not a consumer group."},
 	})
 }
+
+func TestAnOffsetThatCannotBeReadIsNotReset(t *testing.T) {
+	tooltest.RunCases(t, Command(), func(req kmsg.Request, resp kmsg.Response, note func(string, ...any)) {
+		switch r := resp.(type) {
+		case *kmsg.OffsetFetchResponse:
+			answerStreams(req, resp, note)
+			r.Groups[0].Topics[0].Partitions[0].ErrorCode = kerr.UnstableOffsetCommit.Code
+		case *kmsg.OffsetCommitResponse:
+			answerStreams(req, resp, note)
+		default:
+			answerConsumer(req, resp, note)
+		}
+	}, []tooltest.Case{{
+		Args: "--reset-offsets --group classic --topic in:0 --to-current --execute --export", Code: 1, Err: "unstable offsets",
+	}})
+}
