@@ -82,8 +82,8 @@ func (m matcher) guesses(d *Decoded, isMatch bool) Guesses {
 	withKey := func(other codec.Part) (bool, error) { return m.matches(&Decoded{d.Record, other, d.ValuePart}) }
 	withValue := func(other codec.Part) (bool, error) { return m.matches(&Decoded{d.Record, d.KeyPart, other}) }
 	return Guesses{
-		NumberType: d.KeyPart.IsGuessed && m.readsKey() && filter.ChangesResult(&d.KeyPart, withKey, isMatch) ||
-			d.ValuePart.IsGuessed && m.reads("value") && filter.ChangesResult(&d.ValuePart, withValue, isMatch),
+		NumberType: m.where.HasGuess("key", &d.KeyPart) && m.readsKey() && filter.ChangesResult(&d.KeyPart, withKey, isMatch) ||
+			m.where.HasGuess("value", &d.ValuePart) && m.reads("value") && filter.ChangesResult(&d.ValuePart, withValue, isMatch),
 		UncertainType: d.KeyPart.IsUncertain && m.readsKey() || d.ValuePart.IsUncertain && m.reads("value"),
 		MayHaveSchema: d.KeyPart.MayHaveSchema && m.readsKey() || d.ValuePart.MayHaveSchema && m.reads("value"),
 	}

@@ -56,16 +56,18 @@ func (p *Part) MissingSchema(wantsMembers bool) error {
 	return nil
 }
 
-// AsOtherNumber reads guessed data as the other kind of number of its size, if both are plausible:
-// any bytes are an integer, and some are also a float of an ordinary magnitude.
-func (p *Part) AsOtherNumber() (other Part, isPlausible bool) {
-	formats := map[string]string{"integer": "float", "float": "integer", "long": "double", "double": "long"}
-	if !p.IsGuessed || p.Format == "UUID" || !isOrdinary(floatOf(p.Raw)) {
-		return *p, false
+// OtherNumbers reads the data as the plausible numbers of its size, except for Format: any four or
+// eight bytes are an integer, and some are also a float of an ordinary magnitude.
+func (p *Part) OtherNumbers() (others []Part) {
+	for _, format := range []string{"integer", "long", "float", "double"} {
+		isInteger := format == "integer" || format == "long"
+		if format != p.Format && sizeOf(format) == len(p.Raw) && (isInteger || isOrdinary(floatOf(p.Raw))) {
+			other := plain(format, p.Raw)
+			other.Raw = p.Raw
+			others = append(others, other)
+		}
 	}
-	other = plain(formats[p.Format], p.Raw)
-	other.Raw = p.Raw
-	return other, true
+	return others
 }
 
 // schemaError is a failure to decode data with a schema.

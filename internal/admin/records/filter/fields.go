@@ -95,9 +95,8 @@ func (s *subject) inPart(p *codec.Part, path []string, k kind) (any, bool) {
 
 func (s *subject) whole(p *codec.Part, text string, k kind) any {
 	parsed := gjson.Parse(text)
-	isTyped := parsed.Type == gjson.String || k == numberKind && parsed.Type == gjson.Number ||
-		k == anyKind && (parsed.Type != gjson.Number || p.Format != "")
-	if isTyped && p.IsJSON() {
+	isTyped := parsed.Type == gjson.String || k == anyKind && (parsed.Type != gjson.Number || p.Format != "")
+	if isTyped && p.IsJSON() || k == numberKind && parsed.Type == gjson.Number && gjson.Valid(text) {
 		return s.valueOf(parsed)
 	}
 	return text

@@ -40,8 +40,9 @@ type Filter struct {
 	reads     reads
 }
 
-// reads has the parts of a record that an expression names, and those whose members it names.
-type reads struct{ parts, members map[string]bool }
+// reads has the parts of a record that an expression names, those whose members it names, and those
+// that it compares with a number as a whole.
+type reads struct{ parts, members, numbers map[string]bool }
 
 // subject is the record that is being tested.
 type subject struct {
@@ -69,7 +70,7 @@ func Compile(text string, now time.Time) (*Filter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the filter is not valid: %w\nWrite it like value.status == \"FAILED\" && value.amount > 100", err)
 	}
-	t := translator{source: tree.Source, now: now, reads: reads{parts: map[string]bool{}, members: map[string]bool{}}}
+	t := translator{source: tree.Source, now: now, reads: reads{map[string]bool{}, map[string]bool{}, map[string]bool{}}}
 	c := t.condition(tree.Node)
 	if t.err != nil {
 		return nil, fmt.Errorf("the filter is not valid: %w", t.err)

@@ -11,18 +11,26 @@ func (f *Filter) DecidedByGuess(r *scan.Record, key, value *codec.Part, isMatch 
 	withKey := func(other codec.Part) (bool, error) { return f.Match(r, other, *value) }
 	withValue := func(other codec.Part) (bool, error) { return f.Match(r, *key, other) }
 	switch {
-	case key.IsGuessed && f.Reads("key") && ChangesResult(key, withKey, isMatch):
+	case f.Reads("key") && f.HasGuess("key", key) && ChangesResult(key, withKey, isMatch):
 		return "key"
-	case value.IsGuessed && f.Reads("value") && ChangesResult(value, withValue, isMatch):
+	case f.Reads("value") && f.HasGuess("value", value) && ChangesResult(value, withValue, isMatch):
 		return "value"
 	}
 	return ""
 }
 
+// HasGuess reports whether the type of a key or value is a guess. The bytes of a binary number may
+// all be printable, so that includes a short text which the expression compares with a number.
+// f may be nil.
+func (f *Filter) HasGuess(name string, p *codec.Part) bool {
+	isShortText := p.Format == "" && (len(p.Raw) == 4 || len(p.Raw) == 8)
+	return p.IsGuessed || isShortText && f != nil && f.reads.numbers[name] && !p.IsJSON()
+}
+
 // ChangesResult reports whether matchWith returns something other than isMatch for another type of
 // a guessed key or value.
 func ChangesResult(guessed *codec.Part, matchWith func(codec.Part) (bool, error), isMatch bool) bool {
-	if number, isPlausible := guessed.AsOtherNumber(); isPlausible {
+	for _, number := range guessed.OtherNumbers() {
 		if result, err := matchWith(number); result != isMatch || err != nil {
 			return true
 		}

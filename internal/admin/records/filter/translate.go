@@ -106,6 +106,9 @@ func (t *translator) copyOf(f *formula, node, partner ast.Node) ast.Node {
 		f.constantSteps += int64(len(n.Value))
 		return t.text(n, partner)
 	case *ast.IdentifierNode, *ast.MemberNode, *ast.ChainNode, *ast.PointerNode:
+		if part, isWhole := node.(*ast.IdentifierNode); isWhole && kindOf(partner) == numberKind {
+			t.reads.numbers[part.Value] = true
+		}
 		return f.variable(t.field(node).operand(kindOf(partner)))
 	case *ast.ArrayNode:
 		return &ast.ArrayNode{Nodes: t.terms(f, n.Nodes)}
