@@ -55,8 +55,12 @@ func (b *Broker) describeCluster(ctx context.Context, r *server.Request) {
 	if req.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = b.caller(r).ClusterOperations()
 	}
-	if schemausage.IsAsked(req) {
-		b.whereSchemasAre(r).Put(resp)
+	if topic, isAsked := schemausage.AskedFor(req); isAsked {
+		b.answerOnWorker(r, func() kmsg.Response {
+			b.whereSchemasAre(r, topic).Put(resp)
+			return resp
+		})
+		return
 	}
 	if trash.AsksForList(req) {
 		b.listTrash(r, resp)
@@ -82,12 +86,17 @@ func (b *Broker) describeCluster(ctx context.Context, r *server.Request) {
 	r.Reply(resp)
 }
 
-func (b *Broker) whereSchemasAre(r *server.Request) schemausage.Answer {
-	topic := b.config.Load().String("schema.registry.topic")
-	if b.image().Topic(topic) == nil {
+// whereSchemasAre answers a tool that works on a topic. It may wait until the schemas are read.
+func (b *Broker) whereSchemasAre(r *server.Request, topic string) schemausage.Answer {
+	c, schemas := b.caller(r), b.config.Load().String("schema.registry.topic")
+	if b.image().Topic(schemas) == nil {
 		return schemausage.Answer{}
 	}
-	return schemausage.Answer{Topic: topic, MayRead: b.caller(r).Sees(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, topic)}
+	mayRead := c.Sees(kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic, schemas)
+	if !mayRead && c.Sees(toDescribe, kmsg.ACLResourceTypeTopic, topic) && b.validator.LacksSubjects(r.Conn.Context(), topic) {
+		return schemausage.Answer{}
+	}
+	return schemausage.Answer{Topic: schemas, MayRead: mayRead}
 }
 
 // replyWithProblems adds this broker's health problems to resp for `gregor doctor`, and sends resp.

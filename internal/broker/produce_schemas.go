@@ -19,6 +19,8 @@ type Validator interface {
 	// CatchUp waits, for a few seconds at most, until Check knows every schema that was registered
 	// before the call.
 	CatchUp(ctx context.Context) error
+	// LacksSubjects catches up, and reports whether it is certain that a topic has no subject.
+	LacksSubjects(ctx context.Context, topic string) bool
 }
 
 // validate returns an error if a batch violates the schema validation rules of its topic.

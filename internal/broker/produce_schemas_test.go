@@ -50,6 +50,8 @@ func (v *testValidator) CatchUp(ctx context.Context) error {
 	}
 }
 
+func (v *testValidator) LacksSubjects(context.Context, string) bool { return false }
+
 func (v *testValidator) next(t *testing.T) chan<- error {
 	return kit.Receive(t, "a catch-up", v.catchUps)
 }

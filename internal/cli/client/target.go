@@ -81,12 +81,12 @@ func (d *Destination) Registry(warnings io.Writer) (*registry.Client, error) {
 // OrStored returns the result of [Destination.Registry] if the user has named that registry. If
 // not, it prefers the schemas that are stored in the cluster, which can only be read. After an
 // error it returns the given registry.
-func (d *Destination) OrStored(ctx context.Context, given *registry.Client, kafka *kgo.Client, patience time.Duration,
+func (d *Destination) OrStored(ctx context.Context, given *registry.Client, kafka *kgo.Client, topic string, patience time.Duration,
 ) (*registry.Client, error) {
 	if given != nil && !d.IsDefault {
 		return given, nil
 	}
-	own, err := stored.Registry(ctx, scan.Through(kafka), patience)
+	own, err := stored.Registry(ctx, scan.Through(kafka), topic, patience)
 	return cmp.Or(own, given), err
 }
 

@@ -63,7 +63,7 @@ func (o options) connect(ctx context.Context, streams tool.IO, d *client.Destina
 	}
 	t.Cluster = scan.Through(kafka)
 	if o.command == "dump" && !t.NoSchemas { // A load must be able to register schemas.
-		t.Registry, err = d.OrStored(ctx, t.Registry, kafka, patience)
+		t.Registry, err = d.OrStored(ctx, t.Registry, kafka, t.Name, patience)
 	}
 	if err != nil && !errors.Is(err, stored.ErrDenied) {
 		hangUp()

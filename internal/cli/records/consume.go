@@ -90,7 +90,7 @@ func (o consumeFlags) run(ctx context.Context, io tool.IO, topic string) error {
 	}
 	defer closeClient()
 	// After a denial, the first record that needs a schema asks for --registry.
-	registry, err = destination.OrStored(ctx, registry, kafka, patience)
+	registry, err = destination.OrStored(ctx, registry, kafka, topic, patience)
 	if err != nil && !errors.Is(err, stored.ErrDenied) {
 		return err
 	}

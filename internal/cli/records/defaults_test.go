@@ -4,8 +4,11 @@ import (
 	"encoding/hex"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor"
+	"gregor/internal/admin/records/scan"
+	"gregor/internal/admin/records/stored"
 	"gregor/internal/registry/framing"
 	"gregor/internal/registry/schema"
 	"gregor/test/kit"
@@ -111,8 +114,17 @@ func TestAUserWhoMayNotReadTheSchemasWritesNoPlainTextByMistake(t *testing.T) {
 	user := c.withoutRegistry()
 	user.run(ProduceCommand(), `{"item":"milk"}`, "t", 1, "may not read its topic _schemas", "--registry URL", "Wrote 0")
 	user.run(ConsumeCommand(), "", `t --where value contains "ab"`, 1, "--registry URL", "may be incomplete")
-	user.produce("text", "plain --value-as text")
+	user.produce("text", "plain --key k")
 	user.wantLines("plain", "text|")
+	c.register("plain-key", schema.Avro, `"string"`)
+	user.run(ProduceCommand(), "text", "plain --key k", 1, "may not read its topic _schemas", "Wrote 0")
+	user.produce("text", "plain --key k --key-as text --value-as text")
+
+	// The broker does not tell whether a topic that the user may not see has a subject.
+	c.allow("User:other", kadm.OpAll, "secret")
+	if _, err := stored.Registry(t.Context(), scan.Through(kit.Client(t, c.Addr())), "secret", time.Minute); err == nil {
+		t.Error("the user has learned that the topic has no subject")
+	}
 }
 
 func TestAGuessedTypeNeverDecidesAFilter(t *testing.T) {
@@ -125,6 +137,14 @@ func TestAGuessedTypeNeverDecidesAFilter(t *testing.T) {
 
 	c.produce("K\xf6ln", "latin --input raw")
 	c.run(ConsumeCommand(), "", `latin --where value contains "ln"`, 1, "--value-as")
+	c.produce("1768054353", "seconds --value-as integer") // These bytes are also the text ib^Q.
+	c.run(ConsumeCommand(), "", "seconds --where value == 1768054353", 1, "--value-as")
+	c.wantLines("seconds --where value == 5", "")
+	c.wantLines(`seconds --where value != "ib^Q" || value contains "1"`, "")
+	c.produce("12.5\n2000\nfail", "texts")
+	c.wantLines("texts --where value < 100", "12.5|")
+	c.run(ConsumeCommand(), "", "texts --where value > 100", 1, "--value-as", "offset 2")
+	c.wantLines("texts --value-as text --where value > 100", "2000|")
 	c.produce("7\n8", "small --value-as long")
 	c.wantLines("small --where value == 7", "7|")
 

@@ -98,7 +98,7 @@ func (o produceFlags) run(ctx context.Context, io tool.IO, name string) error {
 	if err != nil {
 		return err
 	}
-	registry, unreadable := destination.OrStored(ctx, registry, kafka, patience)
+	registry, unreadable := destination.OrStored(ctx, registry, kafka, name, patience)
 	schemas := newSchemas(registry, destination.IsDefault, io.Err)
 	if unreadable != nil {
 		schemas.unreadable = fmt.Errorf("%w; add --registry URL", unreadable)

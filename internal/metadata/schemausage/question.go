@@ -8,22 +8,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// topicTag is a tagged field of DescribeCluster. It is empty in the request, and has an [Answer] in
-// the response.
+// topicTag is a tagged field of DescribeCluster. In the request it names the topic that a tool
+// works on, and in the response it has an [Answer].
 const topicTag = 26551
 
 // Answer tells a tool where the cluster's schemas are. Every client gets it, because one that may
 // not read the schemas must know that they exist, or it would write records without them.
 type Answer struct {
-	Topic   string `json:"topic"` // Topic is empty if the topic of the schemas does not exist.
+	// Topic is empty if the topic of the schemas does not exist. It is also empty if the client may
+	// not read it, but works on a topic that has no subject.
+	Topic   string `json:"topic"`
 	MayRead bool   `json:"mayRead"`
 }
 
 // Ask makes a request ask for an [Answer].
-func Ask(req *kmsg.DescribeClusterRequest) { req.UnknownTags.Set(topicTag, nil) }
+func Ask(req *kmsg.DescribeClusterRequest, topic string) {
+	req.UnknownTags.Set(topicTag, []byte(topic))
+}
 
-// IsAsked reports whether a request asks for an [Answer].
-func IsAsked(req *kmsg.DescribeClusterRequest) bool { return tagged.Has(&req.UnknownTags, topicTag) }
+// AskedFor returns the topic that was given to [Ask].
+func AskedFor(req *kmsg.DescribeClusterRequest) (topic string, isAsked bool) {
+	name, isAsked := tagged.Value(&req.UnknownTags, topicTag)
+	return string(name), isAsked
+}
 
 // Put adds the answer to a response.
 func (a Answer) Put(resp *kmsg.DescribeClusterResponse) {

@@ -69,5 +69,15 @@ func (v *Validator) Check(rules *metadata.Validation, batch record.Batch) (final
 // fails immediately while the schemas topic is known to be unreadable.
 func (v *Validator) CatchUp(ctx context.Context) error { return v.rounds.await(ctx) }
 
+// LacksSubjects catches up, and reports whether it is certain that neither the keys nor the values
+// of a topic have a subject.
+func (v *Validator) LacksSubjects(ctx context.Context, topic string) bool {
+	if v.CatchUp(ctx) != nil {
+		return false
+	}
+	state := v.store.Known()
+	return !state.Has(state.Resolve(topic+"-key"), subjects.Live) && !state.Has(state.Resolve(topic+"-value"), subjects.Live)
+}
+
 // Close cancels the running calls of CatchUp, and waits for the background goroutine.
 func (v *Validator) Close() { v.rounds.close() }

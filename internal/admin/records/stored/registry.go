@@ -33,9 +33,10 @@ const (
 var ErrDenied = errors.New("the cluster has a schema registry, but the user may not read its topic")
 
 // Registry returns a client of the cluster's schemas, which cannot change them. It returns nil if
-// the cluster has no topic of schemas, or if Apache Kafka hides that topic from the user.
-func Registry(ctx context.Context, cluster scan.Cluster, patience time.Duration) (*client.Client, error) {
-	where := locate(ctx, cluster)
+// the cluster has no topic of schemas, or if Apache Kafka hides that topic from the user. A user
+// who may not read it gets nil too, if forTopic has no subject.
+func Registry(ctx context.Context, cluster scan.Cluster, forTopic string, patience time.Duration) (*client.Client, error) {
+	where := locate(ctx, cluster, forTopic)
 	switch {
 	case where.Topic == "":
 		return nil, nil
@@ -55,9 +56,9 @@ func Registry(ctx context.Context, cluster scan.Cluster, patience time.Duration)
 }
 
 // locate assumes the usual topic unless the broker names one. Old brokers lack the request.
-func locate(ctx context.Context, cluster scan.Cluster) schemausage.Answer {
+func locate(ctx context.Context, cluster scan.Cluster, forTopic string) schemausage.Answer {
 	req := kmsg.NewPtrDescribeClusterRequest()
-	schemausage.Ask(req)
+	schemausage.Ask(req, forTopic)
 	if resp, err := req.RequestWith(ctx, cluster); err == nil {
 		if answer, found := schemausage.AnswerIn(resp); found {
 			return answer
