@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strings"
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/report"
@@ -93,7 +94,7 @@ func goalOf(topics, factor *tool.Flag) (plan.Goal, error) {
 // Plain names are left to the plan, which says what is wrong with one.
 func namesOf(ctx context.Context, cluster run.Client, selected selection.Selection) ([]string, error) {
 	names := selected.Names()
-	if !slices.Equal(names, selected.List()) {
+	if selected.String() != strings.Join(names, ", ") {
 		resp, err := request.AllMetadata(ctx, cluster(-1))
 		if err != nil {
 			return nil, err

@@ -3,7 +3,6 @@ package tiered
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"gregor/internal/base/selection"
 	"gregor/internal/cli/tool"
@@ -17,20 +16,17 @@ import (
 
 // Store is the store of tiered storage, as gregor backup reads it. Its generations have no copies
 // of records, but rely on the tiered segments.
-type Store struct {
-	session *session
-	saved   *backup.Backup
-}
+type Store struct{ session *session }
 
 // OpenStore returns nil if no cluster with tiered storage has saved its state in a store.
 func OpenStore(ctx context.Context, storage setup.Storage, streams tool.IO) (*Store, error) {
-	saved, clusters, err := backup.Read(ctx, storage.Store, storage.Layout.Prefix)
+	_, clusters, err := backup.Read(ctx, storage.Store, storage.Layout.Prefix)
 	if err != nil || len(clusters) == 0 {
 		return nil, err
 	}
 	s := newSession(streams)
 	s.bucket = layout.New(storage.Store, storage.Layout)
-	return &Store{s, saved}, nil
+	return &Store{s}, nil
 }
 
 // List is gregor tiered generations.
@@ -45,24 +41,7 @@ func (s *Store) Restore(ctx context.Context, cluster admin.Client, topics string
 	if err := checkStaysTiered(o); err != nil {
 		return err
 	}
-	o.Topics = selected.List()
-	// As in any backup, an expression also selects deleted topics, but only tiered ones.
-	if len(selected.Entries()) > 0 {
-		o.Topics = nil
-		for _, t := range s.saved.Topics {
-			if t.Tiered && selected.Matches(t.Name) {
-				o.Topics = append(o.Topics, t.Name)
-			}
-		}
-		unmatched := selected.Unmatched(o.Topics)
-		if len(o.Topics) == 0 {
-			unmatched = selected.Entries()
-		}
-		if err := selection.NoMatch("tiered topic in the store", unmatched); err != nil {
-			return err
-		}
-		o.Topics = slices.Compact(slices.Sorted(slices.Values(o.Topics)))
-	}
+	o.Topics = selected
 	s.session.cluster = cluster
 	return s.session.restore(ctx, o, execute)
 }

@@ -98,11 +98,10 @@ func (f restoreFlags) options() (restore.Options, error) {
 			return o, tool.Usagef("Option at must be latest, or a time. %v", err)
 		}
 	}
-	selected, err := f.topics.Selection()
+	o.Topics, err = f.topics.Selection()
 	if err != nil {
 		return o, err
 	}
-	o.Topics = selected.List()
 	o.Replicas, o.Settings, err = Overrides(f.replicas, f.set)
 	if err == nil {
 		err = checkStaysTiered(o)

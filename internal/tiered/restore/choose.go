@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"gregor/internal/base/lists"
-	"gregor/internal/base/selection"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
@@ -98,11 +96,7 @@ func (c *candidate) lastSeen() time.Time {
 // choose divides the candidates into topics to restore and topics to skip. The third result lists
 // the entries of o.Topics that match no candidate. An expression brings no deleted topic back.
 func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate, skipped []Skipped, unknown []string) {
-	selected, err := selection.Parse(strings.Join(o.Topics, ","))
-	if err != nil {
-		return nil, nil, o.Topics
-	}
-	named := selected.Names()
+	named := o.Topics.Names()
 	isNamed := func(c *candidate) bool {
 		return slices.Contains(named, c.name) || slices.Contains(named, c.id.String())
 	}
@@ -115,7 +109,7 @@ func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate,
 			name = id
 		}
 		known = append(known, name)
-		if selected.Matches(name) {
+		if o.Topics.Matches(name) {
 			byName[c.name] = append(byName[c.name], c)
 		}
 	}
@@ -139,7 +133,7 @@ func choose(all []*candidate, b *backup.Backup, o Options) (chosen []*candidate,
 			}
 		}
 	}
-	return chosen, skipped, selected.Unmatched(known)
+	return chosen, skipped, o.Topics.Unmatched(known)
 }
 
 func reasonToSkip(c, newest *candidate, b *backup.Backup, isNamed bool, o Options) string {

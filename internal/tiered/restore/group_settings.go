@@ -18,7 +18,7 @@ func (r *restorer) planGroupSettings(ctx context.Context, plan *Plan, due []*can
 		if c.saved == nil || r.NoGroupSettings {
 			continue
 		}
-		if len(r.Topics) == 0 {
+		if r.Topics.HasAll() {
 			maps.Copy(saved, c.saved.GroupSettings)
 		}
 		for _, g := range c.saved.Groups {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/metadata"
 	"gregor/internal/registry/subjects"
 	"gregor/internal/storage/log/producer"
@@ -14,9 +15,9 @@ import (
 
 // Options select the data to restore, and override saved settings.
 type Options struct {
-	// Topics is the list of a selection; see [selection.Selection.List]. A name or an id also restores
-	// a deleted topic. If it is empty, all topics that were not deleted are restored.
-	Topics      []string
+	// Topics selects among the topics that were not deleted. A name or an id also selects a deleted
+	// one.
+	Topics      selection.Selection
 	LocalTopics bool              // topics without tiered storage are created too, empty
 	Replicas    int16             // replication factor; 0 keeps each topic's old value
 	Settings    map[string]string // overrides for the saved settings of every topic

@@ -92,7 +92,7 @@ func TestChooseLeavesDeletedTopicsOut(t *testing.T) {
 		{[]string{"deleted", "twice"}, []*candidate{all[0], newer}},
 		{[]string{older.id.String()}, []*candidate{older}},
 	} {
-		chosen, skipped, _ := choose(all, b, Options{Topics: c.topics})
+		chosen, skipped, _ := choose(all, b, Options{Topics: selecting(c.topics)})
 		if !slices.Equal(chosen, c.want) {
 			t.Errorf("for the topics %q, %d are chosen instead of %d; skipped: %v", c.topics, len(chosen), len(c.want), skipped)
 		}

@@ -46,7 +46,7 @@ func (r *restorer) planSchemas(ctx context.Context, plan *Plan, due []*candidate
 	}
 	switch {
 	case err == nil:
-	case len(due) == 0 && !slices.Contains(r.Topics, name):
+	case len(due) == 0 && !slices.Contains(r.Topics.Names(), name):
 		plan.note("The schemas of topic %s are left out: %v.", name, err)
 	default:
 		plan.obstacle("The schemas of topic %s cannot be restored: %v. --no-schemas goes on without them; %s.", name, err, idsAreUnknown)

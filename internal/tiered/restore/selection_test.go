@@ -5,10 +5,16 @@ import (
 	"testing"
 	"time"
 
+	"gregor/internal/base/selection"
 	"gregor/internal/metadata"
 	"gregor/internal/tiered/backup"
 	"gregor/internal/tiered/inventory"
+	"gregor/test/kit"
 )
+
+func selecting(topics []string) selection.Selection {
+	return kit.MustGet(selection.FromOptions(topics, nil))
+}
 
 func TestOnlyItsNameBringsADeletedTopicBack(t *testing.T) {
 	var all []*candidate
@@ -23,7 +29,7 @@ func TestOnlyItsNameBringsADeletedTopicBack(t *testing.T) {
 		{[]string{"[go].*"}, []string{"orders"}, nil},
 		{[]string{"gone", "p.*", "x.*"}, []string{"gone", "payments"}, []string{"x.*"}},
 	} {
-		chosen, _, unknown := choose(all, &backup.Backup{}, Options{Topics: c.topics})
+		chosen, _, unknown := choose(all, &backup.Backup{}, Options{Topics: selecting(c.topics)})
 		var got []string
 		for _, topic := range chosen {
 			got = append(got, topic.name)
