@@ -15,11 +15,13 @@ func FromOptions(selected, excluded []string) (Selection, error) {
 			return Selection{}, err
 		}
 	}
-	text := strings.Join(selected, ",")
-	if len(excluded) > 0 {
-		text = "(?!" + wholeNames(split(strings.Join(excluded, ","))) + ")" + text
+	var text strings.Builder
+	for _, list := range excluded {
+		for _, entry := range split(list) {
+			text.WriteString("(?!" + wholeNames(entry) + ")")
+		}
 	}
-	return Parse(text)
+	return Parse(text.String() + strings.Join(selected, ","))
 }
 
 func checkTyped(list string) error {

@@ -21,8 +21,8 @@ const (
 // Selection is a set of names. The zero value has all names. It is safe for concurrent use.
 type Selection struct {
 	entries []string
-	// excluded is an expression for the beginnings of the names that are left out, or "".
-	excluded string
+	// excluded has expressions for the beginnings of the names that are left out.
+	excluded []string
 	// matchesEntry and isExcluded are nil if entries and excluded are empty.
 	matchesEntry, isExcluded func(name string) bool
 }
@@ -40,7 +40,7 @@ func Parse(text string) (Selection, error) {
 		text = after
 	}
 	entries := lists.Filter(split(text), func(entry string) bool { return entry != "" })
-	return compile(entries, strings.Join(exclusions, "|"))
+	return compile(entries, exclusions)
 }
 
 // split returns the entries of a list.
@@ -53,13 +53,13 @@ func split(list string) (entries []string) {
 	return entries
 }
 
-func compile(entries []string, excluded string) (s Selection, err error) {
+func compile(entries, excluded []string) (s Selection, err error) {
 	s = Selection{entries: entries, excluded: excluded}
 	if len(entries) > 0 {
 		s.matchesEntry, err = matcher(alternation(entries))
 	}
-	if excluded != "" && err == nil {
-		s.isExcluded, err = matcher("(?:" + excluded + ").*")
+	if len(excluded) > 0 && err == nil {
+		s.isExcluded, err = matcher("(?:(?:" + strings.Join(excluded, ")|(?:") + ")).*")
 	}
 	return s, err
 }
@@ -91,8 +91,13 @@ func alternation(entries []string) string {
 	return strings.Join(parts, "|")
 }
 
-// wholeNames returns the exclusion of the names that match any of the entries.
-func wholeNames(entries []string) string { return "(?:" + alternation(entries) + ")$" }
+// wholeNames returns the exclusion of the names that match an entry.
+func wholeNames(entry string) string {
+	if isName(entry) {
+		return regexp.QuoteMeta(entry) + "$"
+	}
+	return "(?:" + entry + ")$"
+}
 
 // isName reports whether an entry has only the characters of topic names. Its dots are then dots.
 func isName(entry string) bool {
@@ -106,14 +111,6 @@ func (s Selection) Matches(name string) bool {
 
 // Entries returns the names and expressions of the list, whatever is excluded.
 func (s Selection) Entries() []string { return slices.Clone(s.entries) }
-
-// List returns the entries, after the exclusion if there is one. [Parse] reads them with commas.
-func (s Selection) List() []string {
-	if s.excluded == "" {
-		return s.Entries()
-	}
-	return append([]string{s.exclusion()}, s.entries...)
-}
 
 // Names returns the entries that are no expressions.
 func (s Selection) Names() []string { return lists.Filter(s.entries, isName) }
@@ -137,10 +134,10 @@ func (s Selection) Joined() string {
 }
 
 func (s Selection) exclusion() string {
-	if s.excluded == "" {
+	if len(s.excluded) == 0 {
 		return ""
 	}
-	return "(?!" + s.excluded + ")"
+	return "(?!" + strings.Join(s.excluded, ")(?!") + ")"
 }
 
 // Change returns s with the parts that another selection has. An exclusion alone is added to that
@@ -152,14 +149,12 @@ func (s Selection) Change(other Selection) (Selection, error) {
 		entries = other.entries
 	}
 	switch {
-	case other.excluded == "":
-		return compile(entries, s.excluded)
-	case other.excluded == wholeNames([]string{None}):
-		return compile(entries, "")
-	case len(other.entries) > 0 || s.excluded == "":
-		return compile(entries, other.excluded)
+	case slices.Equal(other.excluded, []string{wholeNames(None)}):
+		return compile(entries, nil)
+	case len(other.entries) > 0 && len(other.excluded) > 0:
+		return other, nil
 	}
-	return compile(entries, s.excluded+"|"+other.excluded)
+	return compile(entries, lists.Distinct(slices.Concat(s.excluded, other.excluded)))
 }
 
 // Unmatched returns the entries that select none of the names. Each is most likely a slip. [None]
@@ -176,6 +171,19 @@ func (s Selection) Unmatched(names []string) []string {
 		matches, err := matcher(entry)
 		return entry != All && entry != None && (err != nil || !slices.ContainsFunc(selected, matches))
 	})
+}
+
+// CheckExclusions refuses an exclusion that matches none of the names. It is for commands that
+// cannot be undone, where a slip would hit the very topic that the user wants to spare.
+func (s Selection) CheckExclusions(names []string) error {
+	for _, excluded := range s.excluded {
+		alone, err := compile(nil, []string{excluded})
+		if err != nil || !slices.ContainsFunc(names, alone.isExcluded) && excluded != wholeNames(None) {
+			return fmt.Errorf("the exclusion %.200q matches no topic, so nothing was done. Correct it, or leave it out",
+				strings.TrimSuffix(excluded, "$"))
+		}
+	}
+	return nil
 }
 
 // NoMatch returns the error for the result of [Selection.Unmatched], or nil if that is empty. noun

@@ -1,6 +1,7 @@
 package selection
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,7 +47,7 @@ func TestEachFormOfASelectionHasTheSameNames(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, text := range []string{s.String(), s.Joined(), strings.Join(s.List(), ",")} {
+		for _, text := range []string{s.String(), s.Joined()} {
 			if got := selectedBy(mustParse(t, text).Matches); got != c.want {
 				t.Errorf("%q without %q, as %q, selects %q, want %q", c.selected, c.excluded, text, got, c.want)
 			}
@@ -93,6 +94,18 @@ func TestEachEntryMustMatch(t *testing.T) {
 	}
 	if got := mustParse(t, All).Unmatched(nil); len(got) > 0 {
 		t.Errorf("all of no names is a slip: %q", got)
+	}
+}
+
+func TestEachExclusionCanBeChecked(t *testing.T) {
+	for list, want := range map[string]string{None: "<nil>", "orders.eu, debug-.*": "<nil>", "Pay, order": `"order"`, "x.*": "x.*"} {
+		s, err := FromOptions([]string{"orders"}, []string{list})
+		if err == nil {
+			err = mustParse(t, s.Joined()).CheckExclusions(names)
+		}
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: got %v, want %s", list, err, want)
+		}
 	}
 }
 

@@ -104,13 +104,15 @@ func (o *options) run(ctx context.Context, streams tool.IO, do func(*session) er
 	if err != nil {
 		return tool.OrInterrupted(ctx, err)
 	}
-	s.topics = slices.DeleteFunc(all, func(t trash.Topic) bool {
-		return !selected.Matches(t.Name) || o.id.Seen() && t.ID.String() != o.id.Value()
-	})
+	all = slices.DeleteFunc(all, func(t trash.Topic) bool { return o.id.Seen() && t.ID.String() != o.id.Value() })
 	var names []string
-	for _, t := range s.topics {
+	for _, t := range all {
 		names = append(names, t.Name)
 	}
+	if err := selected.CheckExclusions(names); err != nil {
+		return err
+	}
+	s.topics = slices.DeleteFunc(all, func(t trash.Topic) bool { return !selected.Matches(t.Name) })
 	if unmatched := selected.Unmatched(names); len(unmatched) > 0 || len(names) == 0 && o.id.Seen() {
 		return fmt.Errorf(
 			"the trash has no %s. It keeps a deleted topic for %s, unless a disk needs the space. "+

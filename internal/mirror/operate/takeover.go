@@ -38,14 +38,15 @@ func (t Takeover) closedTopics() (func(*view) []mirror.Topic, error) {
 	}, nil
 }
 
-// checkMatches refuses an entry that matches no topic of the mirror, open or not.
+// checkMatches refuses an entry or an exclusion that matches no topic of the mirror, open or not.
 func (t Takeover) checkMatches(v *view) error {
 	selected, err := selection.Parse(t.Topics)
-	if unmatched := selected.Unmatched(mirror.NamesOf(v.Topics)); err == nil && len(unmatched) > 0 {
-		err = fmt.Errorf("mirror %s has no topic that matches %s; gregor mirror status lists its topics",
+	names := mirror.NamesOf(v.Topics)
+	if unmatched := selected.Unmatched(names); len(unmatched) > 0 {
+		return fmt.Errorf("mirror %s has no topic that matches %s; gregor mirror status lists its topics",
 			t.Mirror, strings.Join(unmatched, ", "))
 	}
-	return err
+	return errors.Join(err, selected.CheckExclusions(names))
 }
 
 // Failover opens the topics as they are, without the source.

@@ -167,10 +167,14 @@ func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions 
 	if err != nil {
 		return nil, err
 	}
-	var matched []string // the topic of each selected partition
+	var names, matched []string // matched has the topic of each selected partition.
 	for _, t := range cluster.Topics {
+		if t.Topic == nil {
+			continue
+		}
+		names = append(names, *t.Topic)
 		for _, p := range t.Partitions {
-			if t.Topic == nil || !selected.Matches(*t.Topic) || o.Partition != nil && *o.Partition != p.Partition {
+			if !selected.Matches(*t.Topic) || o.Partition != nil && *o.Partition != p.Partition {
 				continue
 			}
 			matched = append(matched, *t.Topic)
@@ -183,6 +187,9 @@ func (o ElectionOptions) leaderless(cluster *kmsg.MetadataResponse) (partitions 
 			}
 			partitions = append(partitions, l)
 		}
+	}
+	if err := selected.CheckExclusions(names); err != nil {
+		return nil, err
 	}
 	switch unmatched := selected.Unmatched(matched); {
 	case len(matched) == 0 && o.Partition != nil:

@@ -56,6 +56,7 @@ func TestAMirrorTakesListsAndExclusions(t *testing.T) {
 	target.Run("mirror update dr --exclude later")
 	target.Run("mirror update dr --topics .*")
 	source.Run("topics --create --topic later")
+	target.Fails("mirror promote dr --exclude paymnets --execute", `exclusion "paymnets"`)
 	target.Run("mirror promote dr --exclude payments --execute", "Opened 1 topic")
 	target.Run("mirror promote dr --execute", "Opened 1 topic")
 	target.wantTopics("orders payments")
@@ -68,6 +69,10 @@ func TestOtherCommandsSelectTopicsAsAMirrorDoes(t *testing.T) {
 	c.Run("balance --topics ord.*,payments --exclude orders-eu --replication-factor 1", "orders.eu and payments")
 	c.Fails("balance --topic payments,x.*", `no topic matches "x.*"`)
 
+	c.Run("recover --topics ord.*,payments --exclude orders-eu", "(2 checked)")
+	c.Fails("recover --topics payments,x.*", "there is no topic x.*")
+	c.Fails("recover --exclude paymnets --execute", `exclusion "paymnets"`)
+
 	store := kit.FileURL(t.TempDir())
 	c.Fails("backup create --topics payments,gone --to "+store, `no topic matches "gone"`)
 	c.Run("backup create --exclude debug-.* --to "+store, "3 topics")
@@ -78,6 +83,7 @@ func TestOtherCommandsSelectTopicsAsAMirrorDoes(t *testing.T) {
 
 	c.Run("topics --delete --topic .*")
 	c.Fails("trash empty payments,gone --execute", `has no topic "gone"`)
+	c.Fails("trash empty --exclude payments,ordres-eu --execute", `exclusion "ordres-eu"`)
 	c.Fails("trash restore ord.* --execute", "one topic at a time")
 	c.Run("trash empty orders.eu --execute", "Removed 1 topic")
 	c.Await("trash empty --exclude orders-eu --execute", "Removed 2 topics")
