@@ -21,16 +21,10 @@ type census struct {
 	errs []error
 }
 
-// takeCensus asks the brokers side by side for their groups.
+// takeCensus asks the brokers side by side for their groups. q must be safe for concurrent use.
 func takeCensus(ctx context.Context, client mirror.Client, brokers []int32, q source.GroupQuery) *census {
 	c := &census{}
-	var mu sync.Mutex // mu guards the results, and the matcher.
-	matches := q.Matches
-	q.Matches = func(group string) bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return matches(group)
-	}
+	var mu sync.Mutex // mu guards c.
 	var asking sync.WaitGroup
 	for _, broker := range brokers {
 		asking.Go(func() {
