@@ -43,7 +43,9 @@ func WithoutMirrors(props map[string]string) map[string]string {
 func (v *Values) ForMirror(stored map[string]string) (map[string]string, error) {
 	static := v.staticProps()
 	r := newResolver(static)
-	props := map[string]string{}
+	// Without a list, whoever may create a mirror could have any token on this machine sent to an
+	// address of their choice. A list of the node replaces this empty one.
+	props := map[string]string{"org.apache.kafka.sasl.oauthbearer.allowed.files": ""}
 	for _, name := range sortedKeys(stored) {
 		if IsProviderKey(name) || IsJava(name) {
 			continue
