@@ -89,6 +89,7 @@ type Probe struct {
 	Topics    []SourceTopic
 	// UnmatchedTopics and UnmatchedGroups are the entries of the selections that match nothing.
 	UnmatchedTopics, UnmatchedGroups []string
+	TakenTopics                      []string // see [Round]
 	// MayOpenCopies is set if the source has an authorizer, and this cluster opens a topic without
 	// ACLs to everybody. The source does not tell whether it does that too.
 	MayOpenCopies bool

@@ -35,7 +35,7 @@ func (f *Follower) Probe(ctx context.Context, reversed []string) (*mirror.Probe,
 	r.Errors = nil // A topic that is just being created is no reason to fail.
 	// A topic that the user may no longer read must not keep an update from leaving that topic out.
 	topics := slices.DeleteFunc(slices.Concat(r.added, r.following), func(t *source.Topic) bool { return !r.topics.Matches(t.Name) })
-	probe := &mirror.Probe{ClusterID: r.view.ClusterID}
+	probe := &mirror.Probe{ClusterID: r.view.ClusterID, TakenTopics: r.TakenTopics}
 	for _, t := range topics {
 		probe.Topics = append(probe.Topics, t.SourceTopic)
 	}

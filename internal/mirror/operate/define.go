@@ -45,7 +45,7 @@ func (o *Operator) Create(ctx context.Context, m metadata.Mirror) error {
 	}
 	probe, err := o.probe(ctx, v, &m, nil)
 	if err == nil && !v.isDefined() {
-		err = checkUnmatched(probe, m.Topics, m.Groups)
+		err = cmp.Or(checkUnmatched(probe, m.Topics, m.Groups), checkFree(probe, m.Topics))
 	}
 	if err != nil {
 		return fmt.Errorf("mirror %s was not created: %w", m.Name, err)
@@ -89,7 +89,7 @@ func (o *Operator) probe(ctx context.Context, v *view, m *metadata.Mirror, rever
 		}
 	}
 	for _, a := range answers {
-		if err := o.checkGuarded(v, a.Probe); err != nil {
+		if err := o.checkGuarded(v, m, a.Probe); err != nil {
 			return nil, err
 		}
 	}
@@ -98,15 +98,16 @@ func (o *Operator) probe(ctx context.Context, v *view, m *metadata.Mirror, rever
 }
 
 // checkGuarded refuses to show records to users whom the source may refuse. The user's consent is
-// not stored, so each command that adds a topic needs it.
-func (o *Operator) checkGuarded(v *view, probe *mirror.Probe) error {
+// not stored, so each command that adds a topic needs it. So does each that gives a login, because
+// that is how a mirror goes on after its source has been secured.
+func (o *Operator) checkGuarded(v *view, m *metadata.Mirror, probe *mirror.Probe) error {
 	copied := mirror.NamesOf(where(v.Topics, isClosed))
 	addsTopic := slices.ContainsFunc(probe.Topics, func(t mirror.SourceTopic) bool {
 		_, isCopied := slices.BinarySearch(copied, t.Name)
 		return !isCopied
 	})
 	switch {
-	case o.NoACLs || v.isDefined() && !addsTopic:
+	case o.NoACLs || m.Client == nil && !addsTopic:
 	case probe.OpensCopies:
 		return errors.New("the source checks permissions, but this cluster has no authorizer, so everybody could read the copies. " +
 			"Start the brokers with an authorizer, or agree with --no-acls")
@@ -182,7 +183,7 @@ func (o *Operator) Update(ctx context.Context, name string, c Change) error {
 	if len(keys) > 0 {
 		probe, err := o.probe(ctx, v, &m, nil)
 		if err == nil {
-			err = checkUnmatched(probe, givenTopics, givenGroups)
+			err = cmp.Or(checkUnmatched(probe, givenTopics, givenGroups), checkFree(probe, givenTopics))
 		}
 		if err != nil {
 			return fmt.Errorf("mirror %s was not changed: %w", name, err)

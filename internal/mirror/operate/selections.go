@@ -3,8 +3,10 @@ package operate
 import (
 	"cmp"
 	"errors"
+	"fmt"
 
 	"gregor/internal/base/selection"
+	"gregor/internal/base/words"
 	"gregor/internal/metadata"
 	"gregor/internal/mirror"
 )
@@ -40,14 +42,26 @@ func joined(m metadata.Mirror) (metadata.Mirror, error) {
 // checkUnmatched refuses a list that a command has given, if one of its entries matches nothing at
 // the source. What was stored before may outlive its topics and groups.
 func checkUnmatched(probe *mirror.Probe, givenTopics, givenGroups string) error {
-	check := func(noun, given string, unmatched []string) error {
-		if s, err := selection.Parse(given); err != nil || len(s.Entries()) == 0 {
-			return err
-		}
-		return selection.NoMatch(noun, unmatched)
+	var topics, groups error
+	if hasEntries(givenTopics) {
+		topics = selection.NoMatch("topic of the source", probe.UnmatchedTopics)
 	}
-	return cmp.Or(
-		check("topic of the source", givenTopics, probe.UnmatchedTopics),
-		check("group of the source", givenGroups, probe.UnmatchedGroups),
-	)
+	if hasEntries(givenGroups) {
+		groups = selection.NoMatch("group of the source", probe.UnmatchedGroups)
+	}
+	return cmp.Or(topics, groups)
+}
+
+// checkFree refuses a list that a command has given, if the mirror would skip one of its topics.
+func checkFree(probe *mirror.Probe, givenTopics string) error {
+	if len(probe.TakenTopics) == 0 || !hasEntries(givenTopics) {
+		return nil
+	}
+	return fmt.Errorf("this cluster already has %s. Delete such a topic here, or leave it out with --exclude",
+		words.SomeNamed("topic", probe.TakenTopics, namesShown))
+}
+
+func hasEntries(given string) bool {
+	s, err := selection.Parse(given)
+	return err == nil && len(s.Entries()) > 0
 }

@@ -19,12 +19,12 @@ func TestAMirrorShowsItsLagAndErrorsAndCanBePaused(t *testing.T) {
 
 	source := kit.Start(t, kit.Options{Ours: true})
 	kit.CreateTopic(t, source.Addr, "orders", 60)
-	kit.CreateTopic(t, source.Addr, "own", 1)
 	kit.CreateTopic(t, s.Addr, "own", 1)
 	producer := kit.Client(t, source.Addr, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	groups := regexp.QuoteMeta(markup)
 	kit.MustTool(t, "mirror", "create", "dr", "--bootstrap-server", s.Addr, "--source", source.Addr,
 		"--topics", "o.*", "--exclude-groups", groups)
+	kit.CreateTopic(t, source.Addr, "own", 1)
 	b.see("#mirrors", "dr following "+source.Addr+" 1 0 0s 1 warning")
 	b.review("mirrors")
 	b.follow("dr")

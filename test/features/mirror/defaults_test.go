@@ -1,12 +1,14 @@
 package mirror
 
 import (
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"gregor/internal/metadata/backupwire"
 	"gregor/internal/mirror"
@@ -113,6 +115,39 @@ func TestGuardedTopicsAreOpenedOnlyWithConsent(t *testing.T) {
 	target.Run(create + " --no-acls")
 	target.Fails("mirror update dr --topics payroll,audit", "--no-acls")
 	target.Run("mirror update dr --topics pay.*")
+}
+
+func TestASourceThatWasSecuredLaterNeedsConsentToo(t *testing.T) {
+	t.Parallel()
+	source, asAlice := startSecured(t)
+	source.Run("topics --create --topic payroll")
+	source.grant("--topic payroll --operation Read --operation DescribeConfigs")
+	target := start(t)
+	// The consent is not stored, so this leaves the same state as a source without an authorizer.
+	target.Run("mirror create dr --topics payroll --no-groups --no-acls --source " + source.Addr)
+	logIn := "mirror update dr --source " + asAlice.Addr + " --source-config " + loginFile(t, password)
+	target.Fails(logIn, "has no authorizer", "--no-acls")
+	target.Run(logIn + " --no-acls")
+}
+
+func TestAMirrorSendsNoTokenFileOfTheBrokersUnlessTheyAllowIt(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	token, login := filepath.Join(dir, "token"), filepath.Join(dir, "source.properties")
+	encode := func(text string) string { return base64.RawURLEncoding.EncodeToString([]byte(text)) }
+	claims := fmt.Sprintf(`{"sub":"alice","iat":%d,"exp":%d}`, time.Now().Unix(), time.Now().Add(time.Hour).Unix())
+	kit.Must(t, os.WriteFile(token, []byte(encode(`{"alg":"none"}`)+"."+encode(claims)+"."), 0o600))
+	const module = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;"
+	const allowedFiles = "org.apache.kafka.sasl.oauthbearer.allowed.files"
+	kit.Must(t, os.WriteFile(login, []byte("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.jaas.config="+module+
+		"\nsasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"+
+		"\nsasl.oauthbearer.token.endpoint.url="+kit.FileURL(token)+"\n"), 0o600))
+	source, asAlice := startSecured(t, "sasl.enabled.mechanisms=OAUTHBEARER", "super.users=User:ANONYMOUS;User:alice",
+		"listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config="+module)
+	source.Run("topics --create --topic orders")
+	create := "mirror create dr --topics orders --no-acls --source " + asAlice.Addr + " --source-config " + login
+	start(t).Fails(create, allowedFiles)
+	start(t, allowedFiles+"="+filepath.ToSlash(token)).Run(create, "copies 1 topic")
 }
 
 func TestAReverseOpensGuardedTopicsOnlyWithConsent(t *testing.T) {
