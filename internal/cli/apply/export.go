@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"gregor/internal/admin/balance/connect"
 	"gregor/internal/admin/spec"
@@ -41,16 +42,24 @@ func buildExport(f *tool.Flags) tool.Action {
 		for _, m := range r.Missing {
 			fmt.Fprintln(streams.Err, "Warning:", missingText(m))
 		}
-		if !streams.JSONOnly {
-			_, err := io.WriteString(streams.Out, format(r))
-			return err
+		err = printFile(streams, format(r))
+		if err == nil && slices.ContainsFunc(r.Missing, func(m spec.Missing) bool { return m.Kind != spec.Secret }) {
+			return tool.Exit(1)
 		}
-		var document any
-		if err := yaml.Unmarshal([]byte(format(r)), &document); err != nil {
-			return err
-		}
-		return tool.PrintJSON(streams.Out, document)
+		return err
 	}
+}
+
+func printFile(streams tool.IO, text string) error {
+	if !streams.JSONOnly {
+		_, err := io.WriteString(streams.Out, text)
+		return err
+	}
+	var document any
+	if err := yaml.Unmarshal([]byte(text), &document); err != nil {
+		return err
+	}
+	return tool.PrintJSON(streams.Out, document)
 }
 
 // dial connects to the cluster. It sends a first request, because package spec would go on trying

@@ -159,7 +159,7 @@ func TestASecuredClusterNoticesPasswordsAndKeepsItsOwnUsers(t *testing.T) {
 	login := `sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="second";`
 	aliceFile := write(t, string(kit.MustGet(os.ReadFile(adminFile)))+login)
 	alice := cluster{t, []string{"--bootstrap-server", addr, "--command-config", aliceFile}}
-	exported := alice.run("export", "", 0, "# This file lacks ACLs, because the user needs Describe on the cluster", "hidden from the user")
+	exported := alice.run("export", "", 1, "# This file lacks ACLs, because the user needs Describe on the cluster", "hidden from the user")
 	admin.apply("--check", exported, 0)
 	alice.apply("--check", exported, 0)
 	alice.apply("--check", "topics: [{name: orders, partitions: 2}]", 2)
