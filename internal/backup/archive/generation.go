@@ -52,6 +52,9 @@ type Generation struct {
 	CutProducers int `json:"cutProducers,omitempty"`
 	// Missing has a sentence for each thing that the generation lacks.
 	Missing []string `json:"missing,omitempty"`
+	// IsIncomplete is set if Missing has something that the user has asked for, and can get by
+	// changing a permission or a setting. It is not stored.
+	IsIncomplete bool `json:"-"`
 	// WrittenBytes is the size of the pieces that the run has added.
 	WrittenBytes int64 `json:"writtenBytes"`
 }

@@ -48,6 +48,7 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 			r.lacksSchemas = true
 		default:
 			g.Missing = append(g.Missing, fmt.Sprintf("The backup lacks %s: %s.", m.What, m.Reason))
+			g.IsIncomplete = r.Topics == ""
 		}
 	}
 	described := map[string]spec.Topic{}
@@ -83,6 +84,7 @@ func (r *run) describe(ctx context.Context, c *cut) (g *archive.Generation, spoi
 			words.SomeNamed("topic", r.restoring, shownNames)))
 	}
 	if r.lacksSchemas {
+		g.IsIncomplete = true
 		g.Missing = append(g.Missing,
 			"The schemas are missing, because the user needs Read and DescribeConfigs on topic "+r.schemasTopic+".")
 	}

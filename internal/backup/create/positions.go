@@ -106,6 +106,7 @@ func (c *cut) addPositions(g *archive.Generation) (overtaken []string) {
 	}
 	slices.SortFunc(g.Groups, func(a, b archive.Group) int { return cmp.Compare(a.Name, b.Name) })
 	if len(denied) > 0 {
+		g.IsIncomplete = true
 		slices.Sort(denied)
 		g.Missing = append(g.Missing, fmt.Sprintf("The offsets of %s are missing, because the user needs Describe on the group.",
 			words.SomeNamed("group", denied, shownNames)))

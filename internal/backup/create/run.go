@@ -99,6 +99,7 @@ func Run(ctx context.Context, o Options) (*archive.Generation, error) {
 			return nil, fmt.Errorf("the backup is not complete after %d rounds: %w", round, flaws.spoiled)
 		}
 		g.Missing = append(g.Missing, flaws.warnings...)
+		g.IsIncomplete = g.IsIncomplete || len(flaws.warnings) > 0
 		g.WrittenBytes = r.writtenBytes
 		g.RestoredFrom = r.restoredFrom
 		g.Unfinished = r.unfinished

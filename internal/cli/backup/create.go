@@ -65,7 +65,11 @@ func (s *session) create(ctx context.Context, cluster admin.Client, topics strin
 		words.Count(saved.ACLs, "ACL"), words.Count(saved.Quotas, "quota"), words.Count(saved.Users, "user"))
 	s.say("New records: %s.", words.Size(saved.WrittenBytes))
 	s.sayAll("Warning: ", saved.Missing)
-	return s.printJSON(saved)
+	err = s.printJSON(saved)
+	if err == nil && g.IsIncomplete {
+		return errors.New("the generation is saved, but is not complete. Correct what the warnings name, or choose topics with --topics")
+	}
+	return err
 }
 
 // makeDirectory creates the directory of a first backup, for its owner alone. It says so, because

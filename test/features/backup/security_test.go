@@ -125,7 +125,7 @@ func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {
 	alice.Fails("backup create"+s.to, "DescribeConfigs on", "orders")
 	admin.grant("--topic orders --operation DescribeConfigs")
 	visible := newStore(t)
-	alice.Run("backup create"+visible.to, "It has 1 topic", "topics that are hidden")
+	alice.Fails("backup create"+visible.to, "It has 1 topic", "topics that are hidden", "is not complete")
 	visible.run(0, "list", ".*")
 	admin.grant("--topic * --operation DescribeConfigs --operation Describe")
 	alice.Fails("backup create"+s.to+key, "the user needs Read on topic secret")
@@ -136,6 +136,9 @@ func TestABackupSaysWhatItsUserMayNotRead(t *testing.T) {
 	alice.Run("backup create --topics orders"+s.to+key,
 		"lacks ACLs", "groups that are hidden", "only a super user may read them",
 		"1 producer may be cut, because no coordinator describes them")
+	admin.commit("hidden", "orders", 0)
+	admin.grant("--cluster --operation Describe")
+	alice.Fails("backup create --topics orders"+s.to+key, "Saved generation", `"hidden"`, "is not complete")
 	alice.Fails("backup restore --topics orders --as copy --execute"+s.from+key, "Alter on the cluster")
 }
 
