@@ -46,3 +46,21 @@ func TestARestoreLetsNoUnconfirmedRetentionDeleteSegments(t *testing.T) {
 	}
 	old.in(c, copiedEnd).wantRecordsFrom(0)
 }
+
+func TestABackupRestoreSelectsInTheRemoteStoreAsATieredRestoreDoes(t *testing.T) {
+	onlyOurs(t)
+	s := store{dir: t.TempDir()}
+	lost := startSingle(t, s)
+	old := lost.newTopic(t, "events", onlyFirst)
+	old.offload()
+	lost.newTopic(t, "events-debug", onlyFirst).offload()
+	lost.awaitBackup(t)
+	lost.crash()
+
+	c := startSingle(t, s)
+	c.tool(t, "backup", "restore", "--from", kit.FileURL(s.dir), "--topics", "ev.*", "--exclude", "events-debug", "--execute")
+	if got := strings.TrimSpace(c.tool(t, "topics", "--list", "--topic", "ev.*")); got != "events" {
+		t.Errorf("the cluster has the topics %q, want only events", got)
+	}
+	old.in(c, copiedEnd).wantRecordsFrom(0)
+}
