@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"gregor/internal/storage/log/logfile"
 	"gregor/test/kit"
 )
 
@@ -164,6 +165,8 @@ func TestLogDirectoryVanishes(t *testing.T) {
 	}
 	awaitInSync(t, adm, "new", 3)
 	s.Kill()
+	kit.Must(t, os.MkdirAll(filepath.Join(s.Dir, "2"), 0o755))
+	kit.Must(t, os.WriteFile(filepath.Join(s.Dir, "2", logfile.NewDiskFile), nil, 0o644))
 	s.Restart(t)
 	awaitInSync(t, adm, "t", 3)
 	for i := range int32(partitions) {

@@ -12,7 +12,8 @@ import (
 // several responses on their way.
 func TestFaultsInTheMiddleOfAWindow(t *testing.T) {
 	var all Interruptions
-	for seed := range kit.Seeds(kit.Size(6, 60)) {
+	const withTruncations = 15 // Few seeds have any.
+	for seed := range kit.Seeds(kit.Size(5, 60), withTruncations) {
 		o := Options{
 			Nodes: 3, Replicas: 3, MinISR: 2, Power: power(seed % 2),
 			Distance: 100 * time.Millisecond, Pause: 60 * time.Millisecond,

@@ -205,7 +205,8 @@ func fetchSessions(s *script) {
 		step("nothing new but what was not read", nil)
 		step("reads on", nil, from{topic: topic, offset: 1})
 		s.fill(topic, 2, plain(1))
-		step("a record arrived", nil)
+		// The producer may get its answer a moment before the session learns of the record.
+		step("a record arrived", func(r *kmsg.FetchRequest) { r.MinBytes, r.MaxWaitMillis = 1, 60_000 })
 		s.delete(2, topic, 0, 1)
 		step("records were deleted", nil)
 		step("a partition more", nil, from{topic: gone}, from{topic: topic, partition: 2, offset: 1})
