@@ -21,7 +21,8 @@ type Options struct {
 	Connect func(address string, options ...kgo.Opt) (*kgo.Client, error)
 	// TLS returns the TLS settings for connections to HTTPS listeners, and for CheckCertificates.
 	TLS func() (*tls.Client, error)
-	// Login is the user's name and password, if it has one. A bundle needs it for the brokers' logs.
+	// Login is the user's name and password, if it has one. A bundle needs it for the brokers'
+	// logs.
 	Login sasl.Credentials
 	// Explain says in one line, without a full stop, why a request failed.
 	Explain func(error) string

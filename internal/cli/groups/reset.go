@@ -158,8 +158,8 @@ func (c *groupsClient) committed(ctx context.Context, group string) (map[ident.T
 	if err != nil {
 		return nil, err
 	}
-	// A partition whose offset cannot be read must not count as one without an offset, which a reset
-	// would move to the end of the log.
+	// A partition whose offset cannot be read must not count as one without an offset, which a
+	// reset would move to the end of the log.
 	if err := responses.Error(); err != nil {
 		return nil, err
 	}

@@ -15,8 +15,8 @@ import (
 
 // A leader that deletes records makes all its followers delete them too. So one broker with a short
 // default, such as a new one with the sample file, could empty a cluster that keeps records for
-// ever. Therefore each broker keeps records as long as any registered broker would. A lower value in
-// the files takes effect when all brokers have it.
+// ever. Therefore each broker keeps records as long as any registered broker would. A lower value
+// in the files takes effect when all brokers have it.
 //
 // Brokers that are down count too. Otherwise the records would go while the others restart.
 

@@ -53,8 +53,8 @@ func (g *Guard) MayDescribeCluster(r *http.Request) bool {
 	if c.Principal != anonymous || !p.secured {
 		return g.o.Authorizer.Authorize(c.Client, describe, cluster, acl.ClusterName).Allowed
 	}
-	// Where clients must log in, User:ANONYMOUS is often a super user for the sake of the nodes, and
-	// User:* means those who have logged in. So only an ACL for exactly this purpose counts.
+	// Where clients must log in, User:ANONYMOUS is often a super user for the sake of the nodes,
+	// and User:* means those who have logged in. So only an ACL for exactly this purpose counts.
 	index := g.o.Authorizer.Index()
 	if index == nil {
 		return false

@@ -142,7 +142,8 @@ type Options struct {
 	// Soon runs a few syncs in the background, side by side with those of other logs. If it is nil,
 	// they run at once.
 	Soon func(work func())
-	// CheckpointStarts, unless nil, writes log-start-offset-checkpoint. It ignores temporary errors.
+	// CheckpointStarts, unless nil, writes log-start-offset-checkpoint. It ignores temporary
+	// errors.
 	CheckpointStarts func() error
 
 	// Files, unless nil, counts the open segment files of all logs of the node.

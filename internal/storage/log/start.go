@@ -7,8 +7,8 @@ import (
 )
 
 // The log start offset rises in memory, without any I/O. It is then saved at once, but in the
-// background and without Log.mu, so that no append waits for a sync. Whoever confirms the new offset
-// to a client first waits with AfterStartSaved.
+// background and without Log.mu, so that no append waits for a sync. Whoever confirms the new
+// offset to a client first waits with AfterStartSaved.
 //
 //   - Without tiered storage, log-start-offset-checkpoint has the offset, as in Apache Kafka. Open
 //     accepts that entry only if leader-epoch-checkpoint agrees (see startAfter). So SaveStart

@@ -43,9 +43,9 @@ func (ld *leader) endAcksAll(end int64) {
 	ld.onlyCopy.end = max(ld.onlyCopy.end, end)
 }
 
-// syncOnlyCopy begins the sync that a leader needs if it is alone in the ISR, and returns hw, or the
-// lower offset up to which it may commit for now. The end of the sync calls Partition.flushed. ld.mu
-// is held.
+// syncOnlyCopy begins the sync that a leader needs if it is alone in the ISR, and returns hw, or
+// the lower offset up to which it may commit for now. The end of the sync calls Partition.flushed.
+// ld.mu is held.
 func (ld *leader) syncOnlyCopy(hw int64) int64 {
 	if len(ld.isr) > 1 || !ld.p.config.Load().SyncsOnlyCopy {
 		return hw

@@ -59,7 +59,9 @@ func TestRecordThatWaitsForAFollowerWaitsForTheDiskOnceTheISRHasShrunk(t *testin
 		f, p, disk := onlyCopyFixture(t, node, 2)
 		_, err := p.Append(batch("a"), AcksAll, NoEpoch, log.Client)
 		kit.Must(t, err)
-		f.publish(&metadata.PartitionChangeRecord{TopicID: id("t"), Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1, ISR: []int32{node}})
+		f.publish(&metadata.PartitionChangeRecord{
+			TopicID: id("t"), Leader: metadata.NoLeaderChange, LeaderRecoveryState: -1, ISR: []int32{node},
+		})
 		wantCommitted(t, p, 0)
 		close(disk)
 		wantCommitted(t, p, 1)

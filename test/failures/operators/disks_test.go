@@ -75,8 +75,8 @@ func TestDataDiskIsMissing(t *testing.T) {
 	}
 }
 
-// While a disk is not mounted, no new partition goes below its mount point, where mounting would hide
-// it. The printed command makes the broker use the directory as a new disk.
+// While a disk is not mounted, no new partition goes below its mount point, where mounting would
+// hide it. The printed command makes the broker use the directory as a new disk.
 func TestEmptyDirectoryIsUsedOnlyIfItIsConfirmedAsNew(t *testing.T) {
 	t.Parallel()
 	n, _, second := singleWithTwoDisks(t)

@@ -69,8 +69,9 @@ func (w *world) applicationSettings() map[string]string {
 	}
 }
 
-// startApplication starts the application, and returns when its first transaction is committed. With
-// syncsAll its topics sync every record, so even a power failure of all brokers must lose nothing.
+// startApplication starts the application, and returns when its first transaction is committed.
+// With syncsAll its topics sync every record, so even a power failure of all brokers must lose
+// nothing.
 func (w *world) startApplication(random *rand.Rand, syncsAll bool) {
 	durable := map[string]string{"min.insync.replicas": strconv.Itoa(w.minISR())}
 	if syncsAll {

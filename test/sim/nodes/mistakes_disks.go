@@ -52,8 +52,8 @@ func (w *world) brokersWithTwoDisks() []*machine {
 	return w.machinesThat(func(m *machine) bool { return m.isBroker() && len(m.logDirs()) > 1 })
 }
 
-// erase removes files or directories of a machine for good. A whole log directory stands for a disk,
-// so the operator confirms that it is new if the machine keeps another one.
+// erase removes files or directories of a machine for good. A whole log directory stands for a
+// disk, so the operator confirms that it is new if the machine keeps another one.
 func (w *world) erase(m *machine, names ...string) {
 	w.logf("erase %v at %v", names, m)
 	w.noteAltered(m)
