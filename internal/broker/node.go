@@ -55,8 +55,9 @@ type node struct {
 	// offered.
 	keysFor func(keys []kmsg.ApiVersionsResponseApiKey, software, clientID string) []kmsg.ApiVersionsResponseApiKey
 	server  *server.Server
-	// credentials is the image of the last change of users or tokens, or nil.
-	credentials atomic.Pointer[metadata.Image]
+	// credentials has the image of the last change of users or tokens, or nil. Copies of the node
+	// share it.
+	credentials *atomic.Pointer[metadata.Image]
 
 	askNodes         AskNodes
 	activeController func() int32                  // nil on controller listeners
@@ -81,6 +82,7 @@ type LocalController interface {
 }
 
 func (n *node) setDefaults() {
+	n.credentials = new(atomic.Pointer[metadata.Image])
 	if n.log == nil {
 		n.log = slog.New(slog.DiscardHandler)
 	}
