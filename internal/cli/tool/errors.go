@@ -144,10 +144,10 @@ func explainShards(failed []kadm.ShardError) string {
 }
 
 // Failure prints err to the stream that Kafka's admin tools use for errors, and returns Exit(1). If
-// err is nil or a [UsageError], it just returns err.
+// err is nil, a [UsageError] or only an exit code, it just returns err.
 func Failure(io IO, prefix string, err error) error {
-	var usage *UsageError
-	if err == nil || errors.As(err, &usage) {
+	exit, isExit := errors.AsType[*ExitError](err)
+	if err == nil || errors.As(err, new(*UsageError)) || isExit && exit.Err == nil {
 		return err
 	}
 	fmt.Fprintln(io.Failures(), prefix+Explain(err))
