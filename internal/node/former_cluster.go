@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -47,15 +46,9 @@ func (n *Node) formerClusterID() (string, error) {
 	if n.clusterIDFile == "" {
 		return "", nil
 	}
-	text, err := os.ReadFile(n.clusterIDFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
-	}
 	var former formerCluster
-	if err == nil {
-		err = jsonfile.Decode(text, formerClusterVersion, &former)
-	}
-	if err != nil {
+	err := jsonfile.Read(vfs.OS{}, n.clusterIDFile, formerClusterVersion, &former)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("cannot read the cluster id in %s: %w; make sure that the disks are mounted, and delete the file",
 			n.clusterIDFile, err)
 	}

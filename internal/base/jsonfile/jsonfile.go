@@ -12,6 +12,18 @@ import (
 	"gregor/internal/base/vfs"
 )
 
+// maxBytes keeps a damaged file from exhausting the memory.
+const maxBytes = 64 << 20
+
+// Read is like [Decode], for a file. The error wraps fs.ErrNotExist if there is no such file.
+func Read(fsys vfs.FS, path string, version int, content any) error {
+	text, err := vfs.ReadFile(fsys, path, maxBytes)
+	if err != nil {
+		return err
+	}
+	return Decode(text, version, content)
+}
+
 // Decode parses the text of a file into content. If the file has another version, Decode returns
 // an error and leaves content unchanged.
 func Decode(text []byte, version int, content any) error {

@@ -116,11 +116,7 @@ func (a *applied) rest(c spec.Cluster) spec.Cluster {
 
 func (a *applied) read() error {
 	var content appliedContent
-	text, err := vfs.ReadFile(vfs.OS{}, a.path, 4*maxFileBytes)
-	if err == nil {
-		err = jsonfile.Decode(text, appliedVersion, &content)
-	}
-	if err != nil {
+	if err := jsonfile.Read(vfs.OS{}, a.path, appliedVersion, &content); err != nil {
 		return fmt.Errorf("cannot read %s: %w; take what you have revoked out of the cluster's file, and remove this one", a.path, err)
 	}
 	for _, digest := range content.Digests {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -62,15 +61,9 @@ func setRetention(n *clusterdir.Node, retention map[string]string) {
 // recallRetention adds the overrides that earlier starts of a single broker have saved in dir.
 func (s *start) recallRetention(dir string) error {
 	path := filepath.Join(dir, retentionFile)
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
 	var saved savedRetention
-	if err == nil {
-		err = jsonfile.Decode(text, retentionVersion, &saved)
-	}
-	if err != nil {
+	err := jsonfile.Read(vfs.OS{}, path, retentionVersion, &saved)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("cannot read the retention of earlier starts from %s: %w; delete the file, and give --override again", path, err)
 	}
 	replaced := replacedBy(s.overrides)
