@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -42,11 +43,8 @@ func buildExport(f *tool.Flags) tool.Action {
 		for _, m := range r.Missing {
 			fmt.Fprintln(streams.Err, "Warning:", missingText(m))
 		}
-		err = printFile(streams, format(r))
-		if err == nil && slices.ContainsFunc(r.Missing, func(m spec.Missing) bool { return m.Kind != spec.Secret }) {
-			return tool.Exit(1)
-		}
-		return err
+		isIncomplete := slices.ContainsFunc(r.Missing, func(m spec.Missing) bool { return m.Kind != spec.Secret })
+		return cmp.Or(printFile(streams, format(r)), tool.FailIf(isIncomplete))
 	}
 }
 

@@ -15,7 +15,7 @@ func (c *groupsClient) finish(k kind, err error) error {
 	prefix := "Executing " + k.name + " group command failed due to "
 	switch {
 	case err == nil:
-	case errors.As(err, new(*tool.UsageError)), errors.As(err, new(*tool.ExitError)):
+	case !tool.NeedsMessage(err):
 		return err
 	case errors.As(err, new(*groupError)), errors.As(err, new(*answeredError)), errors.As(err, new(*missingPartition)):
 		c.fail(prefix + err.Error())

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -38,10 +39,8 @@ func buildStatus(f *tool.Flags) tool.Action {
 			} else {
 				printMirrors(streams.Out, mirrors)
 			}
-			if err == nil && slices.ContainsFunc(mirrors, func(m mirror.Mirror) bool { return len(errorsOf(&m)) > 0 }) {
-				return tool.Exit(1)
-			}
-			return err
+			hasErrors := slices.ContainsFunc(mirrors, func(m mirror.Mirror) bool { return len(errorsOf(&m)) > 0 })
+			return cmp.Or(err, tool.FailIf(hasErrors))
 		})
 	}
 }

@@ -143,11 +143,16 @@ func explainShards(failed []kadm.ShardError) string {
 	return text
 }
 
-// Failure prints err to the stream that Kafka's admin tools use for errors, and returns Exit(1). If
-// err is nil, a [UsageError] or only an exit code, it just returns err.
+// NeedsMessage reports whether a tool should print err in its own words. That is not so for nil, a
+// [UsageError] and an [ExitError], which the tool returns as they are.
+func NeedsMessage(err error) bool {
+	return err != nil && !errors.As(err, new(*UsageError)) && !errors.As(err, new(*ExitError))
+}
+
+// Failure prints err to the stream that Kafka's admin tools use for errors, and returns Exit(1). It
+// just returns an error that needs no message.
 func Failure(io IO, prefix string, err error) error {
-	exit, isExit := errors.AsType[*ExitError](err)
-	if err == nil || errors.As(err, new(*UsageError)) || isExit && exit.Err == nil {
+	if !NeedsMessage(err) {
 		return err
 	}
 	fmt.Fprintln(io.Failures(), prefix+Explain(err))

@@ -170,7 +170,7 @@ func (f *offsetsFlags) run(ctx context.Context, io tool.IO) error {
 		return tool.Usagef("%v", err)
 	}
 	err := f.list(ctx, io)
-	if err == nil || errors.As(err, new(*tool.UsageError)) || errors.As(err, new(*tool.ExitError)) {
+	if !tool.NeedsMessage(err) {
 		return err
 	}
 	fmt.Fprintln(io.Err, "Error occurred: "+tool.Explain(err))
