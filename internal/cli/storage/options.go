@@ -16,7 +16,7 @@ import (
 func Command() tool.Command {
 	return tool.Command{
 		Name: "storage", Script: "kafka-storage", Summary: "Format log directories, or show what they contain.",
-		Run: run,
+		Run: tool.CheckingOutput(run),
 		Members: func() []tool.Command {
 			return []tool.Command{
 				{Name: "storage info", Summary: "Show the state of a node's log directories.", Words: tool.OptionsIn(storageInfoUsage)},

@@ -63,7 +63,7 @@ type Command struct {
 	NeedsOnlyCluster bool
 	// Run replaces Build for a command that parses its own arguments. Words returns the options of
 	// such a command, for shell completion.
-	Run   func(ctx context.Context, args []string, io IO) int
+	Run   Runner
 	Words func() []string
 	// Members returns the subcommands of such a command, if its first argument selects one.
 	Members func() []Command
@@ -95,6 +95,11 @@ func (c Command) Exec(ctx context.Context, args []string, io IO) int {
 		}
 		return c.Run(ctx, args, io)
 	}
+	return CheckingOutput(c.runAction)(ctx, args, io)
+}
+
+// runAction parses the arguments of a command with Build, and runs its action.
+func (c Command) runAction(ctx context.Context, args []string, io IO) int {
 	protect := Escaping
 	if c.Raw {
 		protect = ForData
@@ -122,7 +127,7 @@ func (c Command) Exec(ctx context.Context, args []string, io IO) int {
 	if execute := f.Lookup("execute"); execute != nil && execute.Seen() {
 		io.AnnounceOrigin()
 	}
-	err = cmp.Or(action(ctx, io), failureOf(io.Out))
+	err = action(ctx, io)
 	code := Report(err, f, io)
 	// The command may have failed because the user has forgotten which cluster it goes to.
 	if code == 1 && !errors.As(err, new(*UsageError)) {

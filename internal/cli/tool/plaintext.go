@@ -2,12 +2,9 @@ package tool
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"sync"
-	"syscall"
 	"unicode"
 	"unicode/utf8"
 )
@@ -26,7 +23,6 @@ type plainWriter struct {
 	// held is the end of the last write, if only the next one shows what it is. A buffered writer
 	// may split a character, or a carriage return from its line feed.
 	held []byte
-	err  error // err is the error of the latest write that has failed.
 }
 
 func (w *plainWriter) Write(b []byte) (int, error) {
@@ -39,7 +35,6 @@ func (w *plainWriter) Write(b []byte) (int, error) {
 	end := completeBytes(text)
 	w.held = bytes.Clone(text[end:])
 	if _, err := w.out.Write(escape(text[:end], true)); err != nil {
-		w.err = err
 		return 0, err
 	}
 	return len(b), nil
@@ -100,30 +95,6 @@ func AsIs(w io.Writer) io.Writer {
 		return p.out
 	}
 	return w
-}
-
-// failureOf returns an error if a write to w, a writer from Escaping, has failed. A reader that has
-// had enough, such as head, is no failure.
-func failureOf(w io.Writer) error {
-	p, ok := w.(*plainWriter)
-	if !ok {
-		return nil
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.err == nil || errors.Is(p.err, syscall.EPIPE) {
-		return nil
-	}
-	return fmt.Errorf("cannot write the output: %w", p.err)
-}
-
-// fileOf returns the file behind a reader or writer.
-func fileOf(stream any) (f *os.File, isFile bool) {
-	if p, ok := stream.(*plainWriter); ok {
-		stream = p.out
-	}
-	f, isFile = stream.(*os.File)
-	return f, isFile
 }
 
 // Cell escapes all control characters in text, including tabs and line endings, so that the text

@@ -60,7 +60,7 @@ const (
 func Command() tool.Command {
 	return tool.Command{
 		Name: "zookeeper-shell", Script: "zookeeper-shell", Summary: "Run one ZooKeeper command, or several in a session.",
-		Run: run,
+		Run: tool.CheckingOutput(run),
 		Words: func() []string {
 			return append(slices.Sorted(maps.Keys(commands())),
 				"-zk-tls-config-file", "-timeout", "-waitforconnection", "-r", "--output", "--help")
