@@ -56,7 +56,7 @@ func (g *gaps) check(r *scan.Record, name string, p *codec.Part) {
 	}
 	// A filter cannot see into data that is not decoded. That is a failure if the schema is
 	// lacking, and not if the data is bad.
-	mayMissMatches := (p.MayHaveSchema || p.MissingSchema(false) != nil) && g.filter.Reads(name)
+	mayMissMatches := (p.MayHaveSchema || p.MissingSchema() != nil) && g.filter.Reads(name)
 	switch {
 	case p.MayHaveSchema:
 		g.guessed(r, name, p.Format)

@@ -129,10 +129,11 @@ func TestASearchWithoutARegistryDoesNotSilentlyTakeShortRecordsForNumbers(t *tes
 	kit.Produce(t, s.producer, &kgo.Record{Topic: "log", Value: []byte("\x00\x00\x00\x00\x01\x04ab")})
 	page := logRecords + "&from=oldest&where="
 	s.expect(http.StatusOK, page+"value.n>1", "The search is incomplete.", "has no schema registry")
-	s.expect(http.StatusBadRequest, page+"value.n>1&export=json", "without its schema")
+	s.expect(http.StatusBadRequest, page+"value.n>1&export=json", "may have a schema")
 	s.expect(http.StatusOK, page+"value>1", "The search is incomplete.", "may have a schema")
 	s.expect(http.StatusBadRequest, logRecords+"&text=ab&export=json", "offset 0 of partition 0", "may have a schema")
-	s.expect(http.StatusOK, page+"value>1&export=json", "long")
+	s.expect(http.StatusBadRequest, page+"value>1&export=json", "may have a schema")
+	s.expect(http.StatusOK, page+"value>1&export=json&value-as=long", "long")
 	s.expect(http.StatusOK, logRecords+"&text=ab&export=json&value-as=text", "AAAAAAEEYWI=")
 	s.expect(http.StatusOK, logRecords+"&text=ab&export=json&value-as=long")
 }
@@ -147,7 +148,9 @@ func TestASearchWarnsOfUncertainTypes(t *testing.T) {
 	s := newSite(t, 1, "web.console.schema.registry.url="+registry.URL)
 	kit.Produce(t, s.producer, &kgo.Record{Topic: "log", Value: []byte{0, 0, 0, 0, 1, 4, 0, 2, 8, 5}})
 	s.expect(http.StatusOK, logRecords+"&from=oldest&where=value.paid>1", "The search is incomplete.", "an uncertain Protobuf type")
-	s.expect(http.StatusBadRequest, logRecords+"&where=value.paid>9&export=json", "Protobuf type is uncertain")
+	for _, where := range []string{"value.paid>9", "value.paid>1"} {
+		s.expect(http.StatusBadRequest, logRecords+"&export=json&where="+where, "Protobuf type is uncertain")
+	}
 }
 
 func TestAnExportSaysWhyItWasInterrupted(t *testing.T) {

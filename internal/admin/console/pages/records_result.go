@@ -92,7 +92,7 @@ func (l *recordList) warn(section *view.Section, result search.Result) {
 		section.Problem += ` Some records have an uncertain Protobuf type, so a search may miss them. ` +
 			`Their member "@mayAlsoBe" names the other types.`
 	}
-	if result.Guesses.MayHaveSchema && !result.LacksSchema {
+	if result.Guesses.MayHaveSchema {
 		section.Problem += " Some keys or values are taken for numbers or UUIDs, but may have a schema, and this console has no " +
 			"schema registry. If they have a schema, a search may miss them. Otherwise choose their decoder."
 	}

@@ -107,7 +107,7 @@ func (e *export) visit(d *Decoded) error {
 	if err != nil {
 		return err
 	}
-	if doubt := e.matcher.guesses(d, ok).doubt(ok); doubt != "" {
+	if doubt := e.matcher.guesses(d, ok).doubt(); doubt != "" {
 		// A file has no room for the warning that a search shows.
 		return fmt.Errorf("%w at offset %d of partition %d, because %s", ErrMayMatch, d.Offset, d.Partition, doubt)
 	}

@@ -45,11 +45,11 @@ func (m matcher) matches(d *Decoded) (bool, error) {
 // missingSchema returns an error if the query looks into a key or value whose schema the console
 // cannot get. The result of matches then says nothing about the record.
 func (m matcher) missingSchema(d *Decoded) error {
-	if err := d.KeyPart.MissingSchema(m.where.ReadsMembers("key")); err != nil && m.readsKey() {
+	if err := d.KeyPart.MissingSchema(); err != nil && m.readsKey() {
 		return err
 	}
 	if m.reads("value") {
-		return d.ValuePart.MissingSchema(m.where.ReadsMembers("value"))
+		return d.ValuePart.MissingSchema()
 	}
 	return nil
 }
@@ -63,12 +63,12 @@ type Guesses struct {
 
 // doubt says why the result of a query for a record may be wrong, and what the user can do. It is
 // empty if no guess has decided.
-func (g Guesses) doubt(isMatch bool) string {
+func (g Guesses) doubt() string {
 	switch {
-	case g.MayHaveSchema && !isMatch:
+	case g.MayHaveSchema:
 		return "its key or value looks like a number or UUID, but may have a schema; " +
 			"choose the decoder, or give the console a schema registry"
-	case g.UncertainType && !isMatch:
+	case g.UncertainType:
 		return "its Protobuf type is uncertain; export without a search"
 	case g.NumberType:
 		return "the type of its key or value is only guessed; choose the decoder"

@@ -29,7 +29,7 @@ func TestASearchKnowsWhenAGuessedNumberDecides(t *testing.T) {
 		d.KeyPart, d.ValuePart = decoder.Decode(d.Record.Record)
 		m := kit.MustGet(c.query.matcher())
 		isMatch := kit.MustGet(m.matches(d))
-		if doubt := m.guesses(d, isMatch).doubt(isMatch); (doubt != "") != c.want {
+		if doubt := m.guesses(d, isMatch).doubt(); (doubt != "") != c.want {
 			t.Errorf("%+v: got the doubt %q", c, doubt)
 		}
 	}

@@ -80,7 +80,7 @@ func TestASilentRegistryIsAskedOnceForAPage(t *testing.T) {
 			c := kit.MustGet(client.New(client.Options{URLs: []string{"http://registry.invalid"}, Transport: registry, Timeout: timeout}))
 			d := newDecoder(t, serde.New(c), "t", Auto)
 			for id := range byte(50) {
-				if _, p := d.Decode(record.Record{Value: []byte{0, 0, 0, 1, id}}); p.MissingSchema(false) == nil {
+				if _, p := d.Decode(record.Record{Value: []byte{0, 0, 0, 1, id}}); p.MissingSchema() == nil {
 					t.Fatalf("record %d has the error %v, want that its schema is lacking", id, p.Err)
 				}
 			}

@@ -41,17 +41,11 @@ type Part struct {
 //
 // It returns nil for an id that the registry does not know, and for data that does not fit its
 // schema. Those are bad data, which no reader can decode.
-//
-// A number or UUID has no members. So if the reader wantsMembers, data that may have a schema
-// counts as data that has one.
-func (p *Part) MissingSchema(wantsMembers bool) error {
+func (p *Part) MissingSchema() error {
 	_, isOfSchema := errors.AsType[schemaError](p.Err)
 	isBadData := errors.Is(p.Err, serde.ErrUnfit) || errors.Is(p.Err, serde.ErrNoSchema) || client.Code(p.Err) == client.SchemaNotFound
-	switch {
-	case isOfSchema && !isBadData:
+	if isOfSchema && !isBadData {
 		return p.Err
-	case p.MayHaveSchema && wantsMembers:
-		return ErrNoRegistry
 	}
 	return nil
 }

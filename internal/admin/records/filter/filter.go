@@ -40,9 +40,9 @@ type Filter struct {
 	reads     reads
 }
 
-// reads has the parts of a record that an expression names, those whose members it names, and those
-// that it compares with a number as a whole.
-type reads struct{ parts, members, numbers map[string]bool }
+// reads has the parts of a record that an expression names, and those that it compares with a
+// number as a whole.
+type reads struct{ parts, numbers map[string]bool }
 
 // subject is the record that is being tested.
 type subject struct {
@@ -70,7 +70,7 @@ func Compile(text string, now time.Time) (*Filter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the filter is not valid: %w\nWrite it like value.status == \"FAILED\" && value.amount > 100", err)
 	}
-	t := translator{source: tree.Source, now: now, reads: reads{map[string]bool{}, map[string]bool{}, map[string]bool{}}}
+	t := translator{source: tree.Source, now: now, reads: reads{parts: map[string]bool{}, numbers: map[string]bool{}}}
 	c := t.condition(tree.Node)
 	if t.err != nil {
 		return nil, fmt.Errorf("the filter is not valid: %w", t.err)
@@ -80,10 +80,6 @@ func Compile(text string, now time.Time) (*Filter, error) {
 
 // Reads reports whether the expression names a part of the record, such as "key". f may be nil.
 func (f *Filter) Reads(part string) bool { return f != nil && f.reads.parts[part] }
-
-// ReadsMembers reports whether the expression takes a part of the record for an object or a list.
-// f may be nil.
-func (f *Filter) ReadsMembers(part string) bool { return f != nil && f.reads.members[part] }
 
 // Match reports whether the expression is true for a record. The only error is [ErrTooCostly].
 func (f *Filter) Match(r *scan.Record, key, value codec.Part) (bool, error) {

@@ -161,7 +161,6 @@ func (t *translator) binary(f *formula, n *ast.BinaryNode) ast.Node {
 		return &ast.BinaryNode{Operator: n.Operator, Left: t.term(f, n.Left, n.Right), Right: t.sought(f, n)}
 	case "in":
 		partnerOfRight = nil
-		t.noteContainer(n.Right)
 	}
 	return &ast.BinaryNode{Operator: n.Operator, Left: t.term(f, n.Left, n.Right), Right: t.term(f, n.Right, partnerOfRight)}
 }
@@ -193,15 +192,7 @@ func (t *translator) call(f *formula, n *ast.BuiltinNode) ast.Node {
 	if !ok {
 		return t.fail(n, "write a list and a condition, as in %s(value.items, .price > 10)", n.Name)
 	}
-	t.noteContainer(n.Arguments[0])
 	return f.variable(quantify(result, t.formula(n.Arguments[0]).run, t.condition(predicate.Node)))
-}
-
-// noteContainer notes that a node must be a list or an object, if the node is a whole part.
-func (t *translator) noteContainer(node ast.Node) {
-	if part, isWhole := node.(*ast.IdentifierNode); isWhole {
-		t.reads.members[part.Value] = true
-	}
 }
 
 func (t *translator) unknownFunction(n ast.Node) ast.Node {
@@ -228,7 +219,6 @@ func (t *translator) field(node ast.Node) field {
 		return field{root: n.Value}
 	case *ast.MemberNode:
 		parent := t.field(n.Node)
-		t.reads.members[parent.root] = true
 		switch name := n.Property.(type) {
 		case *ast.StringNode:
 			return field{parent.root, append(parent.path, name.Value)}
