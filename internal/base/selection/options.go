@@ -28,7 +28,7 @@ func checkTyped(list string) error {
 	for _, entry := range split(list) {
 		// An empty variable in a script must not select everything, or exclude nothing.
 		if entry == "" {
-			return fmt.Errorf("an entry of %q is empty", list)
+			return fmt.Errorf("an entry of %.200q is empty", list)
 		}
 		// As an expression, debug-* is valid, and matches debug, debug- and debug--.
 		if stem, hasStar := strings.CutSuffix(entry, "*"); hasStar && (stem == "" || isName(stem) && !strings.HasSuffix(stem, ".")) {
@@ -42,5 +42,5 @@ func checkTyped(list string) error {
 	case strings.Contains(list, "(?!"), strings.Contains(list, "(?<!"):
 		err = errors.New("only its beginning can look ahead; leave names out with --exclude")
 	}
-	return fmt.Errorf("%q is not valid: %w", list, err)
+	return fmt.Errorf("%.200q is not valid: %w", list, err)
 }

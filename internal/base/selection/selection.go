@@ -23,8 +23,10 @@ type Selection struct {
 	entries []string
 	// excluded has expressions for the beginnings of the names that are left out.
 	excluded []string
-	// matchesEntry and isExcluded are nil if entries and excluded are empty.
-	matchesEntry, isExcluded func(name string) bool
+	// names has the entries that are no expressions, whose number thus has no limit.
+	names map[string]bool
+	// matchesExpression and isExcluded are nil if there is no such expression.
+	matchesExpression, isExcluded func(name string) bool
 }
 
 // Parse reads the text of a selection. The empty text selects all names.
@@ -55,13 +57,22 @@ func split(list string) (entries []string) {
 
 func compile(entries, excluded []string) (s Selection, err error) {
 	s = Selection{entries: entries, excluded: excluded}
-	if len(entries) > 0 {
-		s.matchesEntry, err = matcher(alternation(entries))
+	s.names = setOf(s.Names())
+	if expressions := slices.DeleteFunc(slices.Clone(entries), isName); len(expressions) > 0 {
+		s.matchesExpression, err = matcher(alternation(expressions))
 	}
 	if len(excluded) > 0 && err == nil {
 		s.isExcluded, err = matcher("(?:(?:" + strings.Join(excluded, ")|(?:") + ")).*")
 	}
 	return s, err
+}
+
+func setOf(names []string) map[string]bool {
+	set := map[string]bool{}
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 func matcher(text string) (func(string) bool, error) {
@@ -106,11 +117,15 @@ func isName(entry string) bool {
 
 // Matches reports whether a name is selected.
 func (s Selection) Matches(name string) bool {
-	return (s.matchesEntry == nil || s.matchesEntry(name)) && (s.isExcluded == nil || !s.isExcluded(name))
+	isListed := len(s.entries) == 0 || s.names[name] || s.matchesExpression != nil && s.matchesExpression(name)
+	return isListed && (s.isExcluded == nil || !s.isExcluded(name))
 }
 
 // Entries returns the names and expressions of the list, whatever is excluded.
 func (s Selection) Entries() []string { return slices.Clone(s.entries) }
+
+// IsOnlyNames reports whether the selection has neither expressions nor exclusions.
+func (s Selection) IsOnlyNames() bool { return s.matchesExpression == nil && s.isExcluded == nil }
 
 // Names returns the entries that are no expressions.
 func (s Selection) Names() []string { return lists.Filter(s.entries, isName) }
@@ -164,9 +179,10 @@ func (s Selection) Unmatched(names []string) []string {
 	if s.HasAll() && len(selected) == 0 && len(names) > 0 {
 		return []string{s.String()}
 	}
+	isSelected := setOf(selected)
 	return lists.Filter(s.entries, func(entry string) bool {
 		if isName(entry) {
-			return !slices.Contains(selected, entry)
+			return !isSelected[entry]
 		}
 		matches, err := matcher(entry)
 		return entry != All && entry != None && (err != nil || !slices.ContainsFunc(selected, matches))

@@ -130,3 +130,17 @@ func TestAnExpressionThatWouldBacktrackForEverIsMatched(t *testing.T) {
 		t.Error("the name is selected")
 	}
 }
+
+func TestAListOfNamesIsNotLimitedLikeAnExpression(t *testing.T) {
+	var many []string
+	for i := range 50_000 {
+		many = append(many, fmt.Sprint("orders.of.customer-", i))
+	}
+	s, err := FromOptions([]string{strings.Join(many, ","), "debug-.*"}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := s.Unmatched(append(many[1:], "debug-1")); !slices.Equal(got, many[:1]) || s.Matches("orders-of-customer-1") {
+		t.Errorf("got the unmatched entries %.200q, want only %q, and dots that are dots", got, many[0])
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
 
 	"gregor/internal/admin/balance/plan"
 	"gregor/internal/admin/balance/report"
@@ -94,7 +93,7 @@ func goalOf(topics, factor *tool.Flag) (plan.Goal, error) {
 // Plain names are left to the plan, which says what is wrong with one.
 func namesOf(ctx context.Context, cluster run.Client, selected selection.Selection) ([]string, error) {
 	names := selected.Names()
-	if selected.String() != strings.Join(names, ", ") {
+	if !selected.IsOnlyNames() {
 		resp, err := request.AllMetadata(ctx, cluster(-1))
 		if err != nil {
 			return nil, err
