@@ -34,7 +34,9 @@ func buildCheck(f *tool.Flags) tool.Action {
 	earlier := f.Switch("earlier-generations",
 		"With --delete-orphans: also delete the orphans that gregor tiered restore --at would need.")
 	return func(ctx context.Context, io tool.IO) error {
-		settings := check.Options{Verify: verify.Seen(), UnknownTopics: unknown.Seen(), EarlierGenerations: earlier.Seen()}
+		settings := check.Options{
+			Verify: verify.Seen(), MayDelete: deletes.Seen(), UnknownTopics: unknown.Seen(), EarlierGenerations: earlier.Seen(),
+		}
 		var err error
 		settings.Topics, err = topics.Selection()
 		if err != nil {

@@ -33,7 +33,9 @@ type Options struct {
 	Topics selection.Selection
 	Verify bool // download all objects and verify their content
 
-	MinAge time.Duration
+	// MayDelete is set if the orphans are to be deleted, now or after this preview.
+	MayDelete bool
+	MinAge    time.Duration
 	// UnknownTopics permits deleting the objects of topics that neither exist nor are recorded as
 	// deleted.
 	UnknownTopics bool
@@ -174,7 +176,7 @@ func (c *Check) readCatalogAgain(ctx context.Context) error {
 }
 
 // checkTopicNames rejects unknown topic names, so that a misspelled topic is not reported as
-// healthy.
+// healthy, and a misspelled exclusion deletes nothing.
 func (c *Check) checkTopicNames(context.Context) error {
 	names := slices.Collect(maps.Keys(c.cluster.Topics))
 	for _, stored := range c.listed.Segments {
@@ -185,6 +187,9 @@ func (c *Check) checkTopicNames(context.Context) error {
 	}
 	if unmatched := c.o.Topics.Unmatched(slices.Compact(names)); len(unmatched) > 0 {
 		return fmt.Errorf("neither the cluster nor the store has a topic %s", strings.Join(unmatched, ", "))
+	}
+	if c.o.MayDelete {
+		return c.o.Topics.CheckExclusions(names)
 	}
 	return nil
 }

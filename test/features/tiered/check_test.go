@@ -66,6 +66,7 @@ func TestCheck(t *testing.T) {
 	noSegment := putObject(t, filepath.Join(c.store.dir, "notes.txt"), 2*time.Hour)
 
 	c.tiered(t, 0, "check --delete-orphans", filepath.Base(oldOrphan), "Orphans: 3.", "--execute deletes 1 orphan", "notes.txt")
+	c.tiered(t, 1, "check --delete-orphans --execute --exclude checkd", `the exclusion "checkd" matches no topic`)
 	wantFiles(t, true, oldOrphan)
 	c.tiered(t, 0, "check --delete-orphans --execute", "Deleted 1 orphan")
 	wantFiles(t, false, oldOrphan)
