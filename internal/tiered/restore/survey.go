@@ -117,6 +117,13 @@ func (r *restorer) makePlan(ctx context.Context) (*Plan, error) {
 		return nil, fmt.Errorf("the store has no %s", words.Named("topic", unknown))
 	}
 	plan.Skipped = append(plan.Skipped, skipped...)
+	var restorable []string
+	for _, c := range chosen {
+		restorable = append(restorable, c.name, c.id.String())
+	}
+	if inVain := r.Topics.Unmatched(restorable); len(inVain) > 0 {
+		plan.obstacle("Nothing can be restored for %s, which selects only topics that are left out.", words.Enumerate(inVain))
+	}
 	return plan, r.planTopics(ctx, plan, chosen)
 }
 

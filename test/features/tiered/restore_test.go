@@ -220,6 +220,7 @@ func restoreAfterLoss(t *testing.T, c *cluster, old oldTopics) *topic {
 		t.Errorf("the plan for orders is %+v, want the offsets %d to %d, and the rest missing", p, ordersStart, copiedEnd)
 	}
 
+	c.tiered(t, 1, "restore --execute --topics orders,loc.*", "Nothing can be restored for loc.*", "--local-topics")
 	c.tiered(t, 0, "restore --execute --replication-factor 2 --local-topics",
 		"Restored 3 topics and the schemas", "Aborted: 1 transaction", "Committed again: 1",
 		"began at offset 4 is aborted", "began at offset 6 is committed without the records that it had from offset 14 on")
