@@ -11,6 +11,7 @@ import (
 
 	"gregor/internal/cli/groups"
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 	"gregor/internal/protocol/request"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -147,7 +148,7 @@ func (c *configsClient) exists(ctx context.Context, e configEntity) (bool, error
 			!errors.Is(topics[e.name].Err, kerr.InvalidTopicException), nil
 	}
 	names, err := c.entityNames(ctx, e.kind)
-	return slices.Contains(names, e.name), err
+	return slices.Contains(names, ident.Text(e.name)), err
 }
 
 func (c *configsClient) describeEntity(ctx context.Context, kind, name string, all bool) (describedEntity, error) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gregor/internal/cli/tool"
+	"gregor/internal/protocol/ident"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 )
@@ -51,7 +52,11 @@ func (f *options) deletable(ctx context.Context, c *groupsClient, foreign string
 	}
 	d.failed = map[string]string{}
 	for _, group := range chosen {
-		switch g, found := byName[group]; {
+		g, found := byName[group]
+		if !found {
+			g, found = byName[ident.Text(group)] // That is how a list has a name that is not UTF-8.
+		}
+		switch {
 		case !found:
 			d.failed[group] = fmt.Sprintf(foreign, group)
 			// The list also lacks the groups that this user may not describe.
