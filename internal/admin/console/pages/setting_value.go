@@ -108,7 +108,10 @@ func settingValue(key string, value *string, secret bool) view.Cell {
 
 func durationText(ms int64) string {
 	const dayMs = 24 * 60 * 60 * 1000
-	if ms > dayMs {
+	switch {
+	case ms == dayMs:
+		return "1 day"
+	case ms > dayMs:
 		return fmt.Sprintf("%.4g days", float64(ms)/dayMs)
 	}
 	return (time.Duration(ms) * time.Millisecond).String()
