@@ -239,7 +239,8 @@ type logDir struct {
 	fs   vfs.FS          // fs is the file system that the logs in this directory use.
 	late *logio.LateSync // replaces many fsyncs with one sync of the whole disk; nil if unsupported
 
-	// These share the writes of all checkpoints, of all even if unchanged, and of the cleaner's.
+	// These share the writes of all checkpoints, of all even if unchanged, of the cleaner's, and of
+	// the log starts'.
 	allWrites, rewrites, cleanerWrites, startWrites sharedWrite
 
 	// checkpoints guards the field below, and [logState.checkpointed] of each log in this
