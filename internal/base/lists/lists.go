@@ -21,6 +21,15 @@ func Filter[T any](items []T, keep func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return !keep(item) })
 }
 
+// Set returns the items as the keys of a map.
+func Set[T comparable](items []T) map[T]bool {
+	set := make(map[T]bool, len(items))
+	for _, item := range items {
+		set[item] = true
+	}
+	return set
+}
+
 // ContainsFold is like slices.Contains, but ignores case.
 func ContainsFold(list []string, word string) bool {
 	return slices.ContainsFunc(list, func(item string) bool { return strings.EqualFold(item, word) })

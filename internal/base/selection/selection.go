@@ -57,7 +57,7 @@ func split(list string) (entries []string) {
 
 func compile(entries, excluded []string) (s Selection, err error) {
 	s = Selection{entries: entries, excluded: excluded}
-	s.names = setOf(s.Names())
+	s.names = lists.Set(s.Names())
 	if expressions := slices.DeleteFunc(slices.Clone(entries), isName); len(expressions) > 0 {
 		s.matchesExpression, err = matcher(alternation(expressions))
 	}
@@ -65,14 +65,6 @@ func compile(entries, excluded []string) (s Selection, err error) {
 		s.isExcluded, err = matcher("(?:(?:" + strings.Join(excluded, ")|(?:") + ")).*")
 	}
 	return s, err
-}
-
-func setOf(names []string) map[string]bool {
-	set := map[string]bool{}
-	for _, name := range names {
-		set[name] = true
-	}
-	return set
 }
 
 func matcher(text string) (func(string) bool, error) {
@@ -179,7 +171,7 @@ func (s Selection) Unmatched(names []string) []string {
 	if s.HasAll() && len(selected) == 0 && len(names) > 0 {
 		return []string{s.String()}
 	}
-	isSelected := setOf(selected)
+	isSelected := lists.Set(selected)
 	return lists.Filter(s.entries, func(entry string) bool {
 		if isName(entry) {
 			return !isSelected[entry]

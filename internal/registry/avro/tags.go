@@ -51,7 +51,7 @@ func (s *parsed) WithTags(add, remove []schema.Tagged) (string, error) {
 // recordsOf returns the Avro record types that are reachable from root, in breadth-first order. It
 // does not enter the types listed in the skipped argument.
 func recordsOf(root *node, skipped []*node) []*node {
-	seen := setOf(skipped)
+	seen := lists.Set(skipped)
 	var records []*node
 	for queue := []*node{root}; len(queue) > 0; queue = queue[1:] {
 		n := queue[0]
@@ -116,19 +116,11 @@ func (index recordIndex) find(entity schema.Tagged) *annotations {
 
 // retag returns a copy of properties with the given tags added and removed.
 func retag(properties *jsontree.Value, add, remove []string) *jsontree.Value {
-	removed := setOf(remove)
+	removed := lists.Set(remove)
 	tags := lists.Distinct(append(properties.Tags(), add...))
 	tags = slices.DeleteFunc(tags, func(tag string) bool { return removed[tag] })
 	changed := newObject()
 	setAll(changed, properties)
 	changed.SetTags(tags)
 	return changed
-}
-
-func setOf[T comparable](items []T) map[T]bool {
-	set := make(map[T]bool, len(items))
-	for _, item := range items {
-		set[item] = true
-	}
-	return set
 }

@@ -156,19 +156,19 @@ func oneFinding(ctx context.Context, r *Request, p *view.Page) error {
 // that a finding affects.
 func showTargets(ctx context.Context, r *Request, page *view.Page, f finding) {
 	before := len(page.Sections)
-	if meant := setOf(f.Targets.Groups); len(meant) > 0 {
+	if meant := lists.Set(f.Targets.Groups); len(meant) > 0 {
 		page.Add(groupList(ctx, r, func(g *cluster.Reading) bool { return meant[g.Name] }))
 	}
-	if meant := setOf(f.Targets.Topics); len(meant) > 0 {
+	if meant := lists.Set(f.Targets.Topics); len(meant) > 0 {
 		page.Add(topicList(ctx, r, lists.Filter(r.state.Topics, func(t *cluster.Topic) bool { return meant[t.Name] })))
 	}
-	if meant := setOf(f.Targets.Partitions); len(meant)+len(f.Targets.Brokers) > 0 {
+	if meant := lists.Set(f.Targets.Partitions); len(meant)+len(f.Targets.Brokers) > 0 {
 		page.Add(partitionList(ctx, r, lists.Filter(r.state.AllPartitions(), func(p *cluster.Partition) bool {
 			return meant[ident.TopicPartition{Topic: p.Topic.Name, Partition: p.Partition}] ||
 				slices.ContainsFunc(p.Replicas, func(id int32) bool { return slices.Contains(f.Targets.Brokers, id) })
 		})))
 	}
-	if meant := setOf(f.Targets.Transactions); len(meant) > 0 {
+	if meant := lists.Set(f.Targets.Transactions); len(meant) > 0 {
 		page.Add(transactionList(ctx, r, func(id string) bool { return meant[id] }))
 	}
 	var details view.Section
@@ -183,12 +183,4 @@ func showTargets(ctx context.Context, r *Request, page *view.Page, f finding) {
 		})
 	}
 	page.Add(details)
-}
-
-func setOf[T comparable](items []T) map[T]bool {
-	set := map[T]bool{}
-	for _, item := range items {
-		set[item] = true
-	}
-	return set
 }
