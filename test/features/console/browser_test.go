@@ -19,7 +19,7 @@ import (
 )
 
 var (
-	screenshots = flag.Bool("screenshots", false, "write the screenshots to docs/console")
+	screenshots = flag.Bool("screenshots", false, "write the screenshots to docs/operate/console")
 	reviewDir   = flag.String("review", "", "write pictures of more pages, in their full length, to this directory")
 )
 
@@ -225,7 +225,7 @@ func (b *browser) count(selector string, want int) {
 }
 
 // screenshot checks the page at desktop width, in the "light" or "dark" colour scheme. If the
-// screenshots flag is set, it also saves an image in docs/console.
+// screenshots flag is set, it also saves an image in docs/operate/console.
 func (b *browser) screenshot(name, scheme string) {
 	b.t.Helper()
 	if b.text("#pause") != "" {

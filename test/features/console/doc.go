@@ -5,7 +5,7 @@
 //
 // Producers and group members give the pages something to show. The tests cover:
 //
-//   - the tutorial, in which one of three brokers dies (-screenshots writes docs/console);
+//   - the tutorial, in which one of three brokers dies (-screenshots writes docs/operate/console);
 //   - topic settings, reading and deleting records, subjects, and records with schemas;
 //   - searches, their pages and exports, which are also tested without a browser;
 //   - all types of groups, offset resets and transactions;
