@@ -91,6 +91,7 @@ func (p *produceState) partitionWritten() {
 		for i := range p.resp.Topics {
 			p.resp.Topics[i].Topic = strings.Clone(p.resp.Topics[i].Topic)
 		}
+		p.forgetBuffer()
 		p.request.Release()
 		p.startTimeout(p.timeout)
 	}

@@ -7,8 +7,11 @@ import (
 	"math"
 	"net"
 	"runtime"
+	"strings"
 	"testing"
+	"time"
 
+	"gregor/internal/metadata"
 	"gregor/internal/network/server"
 	"gregor/test/kit"
 
@@ -111,4 +114,31 @@ func TestReusedRequestsKeepNoOldState(t *testing.T) {
 			t.Fatalf("%+v", p)
 		}
 	}
+}
+
+// A request that waits for a follower or for the disk has left the budget for requests. If it kept
+// its batches, a slow commit could use up all memory.
+func TestAProduceThatWaitsForItsCommitHoldsNoBatch(t *testing.T) {
+	const requests, batchBytes = 8, 5 << 20 // A smaller buffer would be reused.
+	c := startCluster(t, 2, time.Hour)
+	c.createTopic("t", 1, 1, 2)
+	c.publish(&metadata.ConfigRecord{
+		ResourceType: int8(metadata.TopicConfig), ResourceName: "t", Name: "max.message.bytes", Value: new("10000000"),
+	})
+	c.brokers[1].manager.Close()
+	leader := kit.MustGet(c.brokers[0].manager.Partition("t", 0))
+	req := produceRequest(12, "t", 0, -1, batch(strings.Repeat("x", batchBytes)))
+	req.TimeoutMillis = math.MaxInt32
+	liveBytes := func() uint64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return stats.HeapAlloc
+	}
+	before := liveBytes()
+	for range requests {
+		c.brokers[0].dial().Send(req)
+	}
+	kit.Until(t, "all batches in the log", func() bool { return leader.Log().EndOffset() == requests })
+	kit.Until(t, "the batches have left the heap", func() bool { return liveBytes() < before+2*batchBytes })
 }

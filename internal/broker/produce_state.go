@@ -76,15 +76,25 @@ func (p *produceState) reuse() {
 	}
 	clear(p.waits)
 	p.waits, p.isTimed = p.waits[:0], false
-	for i := range p.Topics { // drop references into the request's buffer, which may be large
+	p.forgetBuffer()
+	for i := range p.resp.Topics {
+		p.resp.Topics[i].Topic = ""
+	}
+	p.request, p.resp.Brokers = server.Request{}, nil
+	p.b.produces.Put(p)
+}
+
+// forgetBuffer drops the request's references into its buffer, which may be large. Any one of them
+// would keep the whole buffer from being collected.
+func (p *produceState) forgetBuffer() {
+	p.TransactionID, p.openings = nil, nil
+	for i := range p.Topics {
 		t := &p.Topics[i]
-		t.Topic, p.resp.Topics[i].Topic = "", ""
+		t.Topic = ""
 		for j := range t.Partitions {
 			t.Partitions[j].Records = nil
 		}
 	}
-	p.request, p.resp.Brokers = server.Request{}, nil
-	p.b.produces.Put(p)
 }
 
 // Carrier implements [server.SelfDecoder].
